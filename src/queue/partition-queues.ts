@@ -38,6 +38,17 @@ export class PartitionQueues {
     return Math.min(delayed, this.ids?.firstDueAfter(nowMs - HOLD_GRACE_MS) ?? delayed);
   }
 
+  /**
+   * The offset up to which a log that ends at `endOffset` may be compacted. Its topic may have had ids before it was compacted, and a record
+   * that no group gets must not replace an unfinished job with its key.
+   */
+  compactableTo(logStartOffset: number, endOffset: number): number {
+    if (this.ids === undefined) return endOffset;
+    const starts = Array.from(this.groups.values(), ({ startOffset }) => startOffset);
+    const unfinished = starts.length > 0 ? Math.min(endOffset, ...starts) : logStartOffset;
+    return this.ids.uncheckedFrom < endOffset || this.ids.skipped.count(unfinished, endOffset) > 0 ? unfinished : endOffset;
+  }
+
   /** Applies the payload of an entry. It keeps none of the bytes. */
   applyEntry(payload: Uint8Array): void {
     for (const change of decodeRecords(changeCodec, payload)) this.apply(change);

@@ -24,6 +24,7 @@
 import { readInt16, readInt32, readInt64, readUint32, writeInt32, writeInt64 } from '../base/big-endian.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import type { CompressionTable } from './compression.ts';
+import { storedHeader } from './job-id.ts';
 import { type BatchHeader, CompressionCodec, type CompressionName, type Crc32c, type Record, type RecordHeader } from './types.ts';
 import { readUtf8 } from './utf8.ts';
 import { VarintReader } from './varint.ts';
@@ -371,7 +372,7 @@ function decodeHeaders(reader: VarintReader, count: number, previous: readonly R
     const before = previous[i]?.key;
     const key = before !== undefined && reader.skip(before, keyLength) ? before : readUtf8(reader.take(keyLength));
     const length = reader.varint();
-    headers[i] = { key, value: length === -1 ? null : reader.take(length) };
+    headers[i] = storedHeader(key, length === -1 ? null : reader.take(length));
   }
   return headers;
 }

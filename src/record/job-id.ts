@@ -22,6 +22,20 @@ export function jobIdText(headers: readonly RecordHeader[]): string | undefined 
   return id && readUtf8(id);
 }
 
+/** The values of the ids that were read from a topic. They are recognised however a program copies their headers. */
+const readIds = new WeakSet<Uint8Array>();
+
+/** Returns a header of a record that was read from a topic. */
+export function storedHeader(key: string, value: Uint8Array | null): RecordHeader {
+  if (key === JOB_ID_HEADER && value !== null) readIds.add(value);
+  return { key, value };
+}
+
+/** Returns a header to send. It renames an id from {@link storedHeader}, as {@link headersOfCopy} does. */
+export function sentHeader(key: string, value: Uint8Array | null): RecordHeader {
+  return { key: key === JOB_ID_HEADER && value !== null && readIds.has(value) ? ORIGINAL_JOB_ID_HEADER : key, value };
+}
+
 /** The headers for a record that is made from a job. With the job's id, a queue would take several such records for duplicates. */
 export function headersOfCopy(headers: readonly RecordHeader[]): readonly RecordHeader[] {
   if (headers.length === 0 || !headers.some(isJobId)) return headers;

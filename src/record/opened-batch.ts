@@ -3,7 +3,7 @@ import { writeInt32 } from '../base/big-endian.ts';
 import { BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchAttribute, BatchField, invalidBatch, readBatchHeader, stampCrc } from './batch.ts';
 import { murmur3 } from './murmur3.ts';
 import { readSchedule, type Schedule } from './schedule.ts';
-import type { BatchHeader, Crc32c } from './types.ts';
+import type { Crc32c } from './types.ts';
 import { VarintReader } from './varint.ts';
 
 export interface OpenedRecord {
@@ -32,10 +32,6 @@ export class OpenedBatch {
     this.#stored = stored;
     this.#payload = payload;
     this.records = walk(stored, payload);
-  }
-
-  get header(): BatchHeader {
-    return readBatchHeader(this.#stored);
   }
 
   jobId({ schedule }: OpenedRecord): Uint8Array | undefined {

@@ -1,7 +1,7 @@
 /** The formats of job ids. */
-import { hashOf } from '../../src/broker/queues/ids/checker.ts';
+import { nodeCryptography } from '../../src/platform/cryptography.ts';
 import { changeCodec, type QueueChange } from '../../src/queue/changes.ts';
-import { RowKind } from '../../src/queue/ids/id-row.ts';
+import { hashOf, RowKind } from '../../src/queue/ids/id-row.ts';
 import { FIRST_KEY } from '../../src/queue/ids/id-table.ts';
 import { PartitionQueues } from '../../src/queue/partition-queues.ts';
 import { splitSnapshot, withQueues } from '../../src/queue/snapshot.ts';
@@ -10,7 +10,7 @@ import type { Format } from './formats.ts';
 
 const [base, atMs] = [2 ** 33, 1_798_632_000_000];
 const row = (at: number, kind: RowKind = RowKind.sent) => ({
-  hash: hashOf(new TextEncoder().encode(`auftrag-ä-${at}`)),
+  hash: hashOf(new TextEncoder().encode(`auftrag-ä-${at}`), nodeCryptography),
   offset: base + at,
   kind,
   timeMs: atMs + at,
@@ -23,7 +23,7 @@ const changes: readonly QueueChange[] = [
   { type: 'idsEnded', offset: base + 20 },
   { type: 'idsForgotten', rows: [row(0)], startOffset: 9 },
   { type: 'jobsCancelled', rows: [row(1, RowKind.cancelled)] },
-  { type: 'jobsRescheduled', rows: [row(2, RowKind.delayed)], dueMs: atMs + 2 },
+  { type: 'jobsRescheduled', rows: [{ ...row(2), timeMs: atMs + 7 }], dueMs: atMs + 2 },
   { type: 'idsPlaced', partitionCount: 6, atMs: atMs + 5 },
   { type: 'idsArrived', offset: base + 30, atMs: atMs + 6 },
 ];

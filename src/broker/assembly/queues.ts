@@ -27,6 +27,7 @@ export function assembleQueues(
       coordinatorOf: (groupId) => limits.coordinatorOf(groupId),
       failureOf: (error) => failureOf(cluster.broker, error),
     }),
+    cryptography: options.cryptography,
     countsLosses: () => cluster.broker.metadata.image.featureLevel >= TEAMS_LEVEL,
     hasJobsLevel: () => cluster.broker.metadata.image.featureLevel >= JOBS_LEVEL,
     partitionCountOf: (topic) => {

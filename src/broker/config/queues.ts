@@ -74,15 +74,15 @@ export const queueKeys = [
   {
     key: 'flotilla.log.job.id.window.ms',
     type: 'duration',
-    default: '600000',
+    default: '300000',
     min: 0,
     dynamic: true,
-    doc: 'For how long after a job queues skip another record with its id. A delayed job keeps its id at least until it is due. With 0, a topic ignores ids.',
+    doc: 'For how long after a job queues skip another record with its id. After that, a job keeps its id while it waits for every group. With 0, a topic ignores ids.',
   },
   {
     key: 'flotilla.log.job.id.max.count',
     type: 'int',
-    default: '2000000',
+    default: '4000000',
     min: 1,
     max: 10_000_000,
     dynamic: true,

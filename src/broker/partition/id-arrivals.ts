@@ -39,6 +39,8 @@ export class IdArrivals {
   #newest: { readonly term: number; readonly atMs: number } | undefined;
   /** The end of the last batch with ids that this replica has admitted. */
   #endOffset = 0;
+  /** At least the number of its admitted ids that are not checked yet. */
+  #unchecked = 0;
 
   constructor(partition: Admitting) {
     this.#partition = partition;
@@ -72,19 +74,21 @@ export class IdArrivals {
       this.#newest = { term: leadership.term, atMs };
     }
     this.#endOffset = offset + recordCount;
+    this.#unchecked += jobIds;
   }
 
   /** Returns false if it has admitted ids from the offset on. Otherwise the next batch gets an arrival of its own. */
   endAt(offset: number): boolean {
     if (offset < Math.min(this.#endOffset, this.#partition.replica.nextOffset)) return false;
     this.#newest = undefined;
+    this.#unchecked = 0;
     return true;
   }
 
-  /** Every unchecked record before the last id counts as a new id. */
   #checkRoom(ids: JobIds | undefined, more: number): void {
     const { topic, partition, idSettings } = this.#partition;
-    const known = ids === undefined ? 0 : ids.table.size + Math.max(0, this.#endOffset - ids.uncheckedFrom);
+    this.#unchecked = Math.min(this.#unchecked, Math.max(0, this.#endOffset - (ids?.checkedTo ?? 0)));
+    const known = (ids?.table.size ?? 0) + this.#unchecked;
     if (known + more > idSettings.maxJobIds) {
       const remedy = 'Raise that, shorten flotilla.job.id.window.ms, add workers, or delete a queue that has none.';
       throw refusal(`${topic}-${partition} has ${known} job ids, and flotilla.job.id.max.count=${idSettings.maxJobIds}. ${remedy}`);

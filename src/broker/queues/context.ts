@@ -1,4 +1,6 @@
 /** What the queues of a partition's leader share. */
+
+import type { Cryptography } from '../../base/cryptography.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { QueueSettings } from '../config/queue-settings.ts';
@@ -36,6 +38,7 @@ export interface BrokerQueueContext {
   readonly environment: Environment;
   readonly clock: SteadyClock;
   readonly crc32c: Crc32c;
+  readonly cryptography: Cryptography;
   readonly log: Logger;
   readonly counts: QueueCounts;
   readonly permitClients: PermitClients;

@@ -73,6 +73,8 @@ export class Queue implements PassedQueue {
     const selection = new Selection(request, settings);
     const sinceMs = environment.monotonicMs();
     try {
+      // A duplicate must be checked while its job still waits.
+      if (this.context.ids.hasWork) await this.context.ids.step();
       for (;;) {
         this.checkOpen();
         const stop = new SelectionPass(this, selection, settings).run();

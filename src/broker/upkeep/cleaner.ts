@@ -72,8 +72,10 @@ async function oldest(log: CleanedLog, [first, ...others]: readonly CleanableSeg
 }
 
 /** The stable offset stays at the start of the log while producer state is being restored. */
-function stableOffsetOf(partition: Partition): number {
-  return partition.readableTo('read_committed');
+function cleanableTo(partition: Partition): number {
+  const stable = partition.readableTo('read_committed');
+  const { queues } = partition.state;
+  return queues === undefined || partition.idSettings.jobIdWindowMs === 0 ? stable : queues.compactableTo(partition.logStartOffset, stable);
 }
 
 /**
@@ -188,7 +190,7 @@ export class Cleaner {
   #dirtyRangeOf(partition: Partition): Promise<DirtyRange | undefined> {
     const { log } = partition.replica;
     const nowMs = this.#options.clock.nowMs();
-    const dirt = dirtyRangeOf(log, partition.compaction, nowMs, stableOffsetOf(partition));
+    const dirt = dirtyRangeOf(log, partition.compaction, nowMs, cleanableTo(partition));
     return dirt.catch((error: unknown) => this.#failed(partition, log, error));
   }
 
@@ -199,7 +201,7 @@ export class Cleaner {
     const records = dirt.segments.reduce((sum, { base, nextOffset }) => sum + nextOffset - base.offset, 0);
     const endOffset = dirt.segments.at(-1)?.nextOffset ?? 0;
     // A snapshot may have replaced the log and its producer state while the dirty part was being measured.
-    if (endOffset > stableOffsetOf(partition)) return;
+    if (endOffset > cleanableTo(partition)) return;
     const mapBytes = Math.min(config.dedupeBufferBytes, mapBytesFor(records));
     let cleaning: Cleaning | undefined;
     try {

@@ -6,7 +6,7 @@ import { jobIdOf } from '../../record/job-id.ts';
 import { Failure } from '../failures.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
-import { shown, textOf } from './queue.ts';
+import { shown, shownReason, textOf } from './queue.ts';
 
 const dueText = (dueAt: number | undefined) => (dueAt === undefined ? '-' : localTime(dueAt));
 const jsonOf = ({ record, ...job }: JobDescription | DelayedJob) => ({ ...job, key: textOf(record?.key), value: textOf(record?.value) });
@@ -17,8 +17,14 @@ export async function showJob(session: Session, topic: string, jobId: string): P
   if (session.json) return void (await session.out.json(jsonOf(job)));
   const until = job.dueAt === undefined ? '' : ` until ${dueText(job.dueAt)}`;
   await session.out.line(`${quoted(jobId)} is ${job.state}${until}, as record ${job.partition}:${job.offset}: ${shown(job.record?.value)}`);
-  const rows = job.groups.map(({ group, state, deliveries, dueAt }) => [group, state, deliveries, dueText(dueAt)]);
-  if (rows.length > 0) await session.out.line(`\n${table(['GROUP', 'STATE', 'DELIVERIES', 'DUE'], rows, session.colour)}`);
+  const rows = job.groups.map(({ group, state, deliveries, dueAt, reason }) => [
+    group,
+    state,
+    deliveries,
+    dueText(dueAt),
+    shownReason(reason),
+  ]);
+  if (rows.length > 0) await session.out.line(`\n${table(['GROUP', 'STATE', 'DELIVERIES', 'DUE', 'REASON'], rows, session.colour)}`);
 }
 
 export async function cancelJob(session: Session, topic: string, jobId: string): Promise<void> {

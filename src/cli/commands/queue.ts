@@ -104,13 +104,13 @@ export async function listDeadLetters(session: Session, name: QueueName, options
   const rows = letters.map(({ partition, offset, cause, deliveries, diedAt, record, reason }) => [
     ...[`${partition}:${offset}`, cause, deliveries, `${duration(since(diedAt))} ago`],
     ...[shown(record?.key), shown(record?.value)],
-    reason === undefined ? '-' : shownReason(reason),
+    shownReason(reason),
   ]);
   await session.out.line(table(['RECORD', 'CAUSE', 'DELIVERIES', 'DIED', 'KEY', 'VALUE', 'REASON'], rows, session.colour));
 }
 
 /** A worker wrote it, so it may have line breaks and a terminal's control characters. */
-function shownReason(reason: string): string {
+export function shownReason(reason = '-'): string {
   return reason.slice(0, SHOWN_REASON).replace(/[\s\p{C}]+/gu, ' ') + (reason.length > SHOWN_REASON ? '…' : '');
 }
 

@@ -6,6 +6,7 @@ import { membersOf } from '../../base/json/text.ts';
 import { nearest } from '../../base/nearest.ts';
 import { asMilliseconds, otherTimeUnit } from '../../base/time-units.ts';
 import type { ConsumerRecord, ProducerRecord } from '../../client/index.ts';
+import { headersOfCopy } from '../../record/job-id.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { timeOf } from '../arguments/times.ts';
 import { Failure } from '../failures.ts';
@@ -105,12 +106,13 @@ export function readJson(
   for (const name of ['key', 'value']) checkDecoded(line, name, jsonParts.includes(name), form);
   const partition = partitionOf(line, keepPartitions);
   const timestamp = timestampOf(line['timestamp']);
+  const own = headersBase64 === undefined ? headersOf(headers, encoding) : headersOf(headersBase64, 'base64');
   const part = (name: string, given: unknown) =>
     typeof given === 'string' && jsonParts.includes(name) ? Buffer.from(JSON.stringify(given)) : bytesOf(text, name, given, encoding);
   return {
     key: keyBase64 === undefined ? part('key', key) : bytesOf(text, 'keyBase64', keyBase64, 'base64'),
     value: valueBase64 === undefined ? part('value', value) : bytesOf(text, 'valueBase64', valueBase64, 'base64'),
-    headers: headersBase64 === undefined ? headersOf(headers, encoding) : headersOf(headersBase64, 'base64'),
+    headers: line['offset'] === undefined ? own : headersOfCopy(own),
     ...(storedTimeOf(line) ?? (timestamp !== undefined && { timestamp })),
     ...(partition !== undefined && { partition }),
   };

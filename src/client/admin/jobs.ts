@@ -26,6 +26,8 @@ export interface JobProgress {
   readonly deliveries: number;
   /** Milliseconds since the epoch, if it is delayed or retrying. */
   readonly dueAt: number | undefined;
+  /** The last error or reason, until the job is done or cancelled. */
+  readonly reason: string | undefined;
 }
 
 /** A job that was sent with an id. */
@@ -107,7 +109,12 @@ export async function describeJob(cluster: Cluster, topic: string, jobId: string
   const job = newestOf(found);
   if (job === undefined) return undefined;
   const { partition, offset, chunks } = job;
-  const groups = job.groups.map((each) => ({ group: each.groupId, ...stateOf(each), deliveries: each.deliveries }));
+  const groups = job.groups.map((each) => ({
+    group: each.groupId,
+    ...stateOf(each),
+    deliveries: each.deliveries,
+    reason: each.reason || undefined,
+  }));
   return { jobId, partition, offset, ...stateOf(job), groups, record: recordsOf(cluster, topic, partition, chunks).get(offset) };
 }
 

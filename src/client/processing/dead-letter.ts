@@ -1,5 +1,4 @@
 import { formatValue } from '../../base/format-value.ts';
-import { headersOfCopy } from '../../record/job-id.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import type { ProducerRecord } from '../topics/records.ts';
 
@@ -40,10 +39,7 @@ export function deadLetter(record: FailedRecord, group: string, attempts: number
   return {
     key: keyBytes,
     value: valueBytes,
-    headers: [
-      ...headersOfCopy(headers).filter(({ key }) => !key.startsWith('dead-letter.')),
-      ...added.map(([key, value]) => ({ key, value })),
-    ],
+    headers: [...headers.filter(({ key }) => !key.startsWith('dead-letter.')), ...added.map(([key, value]) => ({ key, value }))],
   };
 }
 

@@ -1,4 +1,5 @@
 import { must } from '../../base/assert.ts';
+import { storedHeader } from '../../record/job-id.ts';
 import type { Record, RecordHeader } from '../../record/types.ts';
 import { type RecordPart, unframe } from '../../schema/framing.ts';
 import { original } from './records.ts';
@@ -100,7 +101,7 @@ export class DecodedRecord<Key = Uint8Array | null, Value = Uint8Array | null, N
       ...this.#record,
       key: copy(key),
       value: copy(value),
-      headers: headers.map((header) => ({ key: header.key, value: copy(header.value) })),
+      headers: headers.map((header) => storedHeader(header.key, copy(header.value))),
     };
   }
 

@@ -2,7 +2,7 @@ import type { Clock } from '../../base/environment.ts';
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
-import { headersOfCopy, isValidJobId, JOB_ID_HEADER, MAX_JOB_ID_BYTES } from '../../record/job-id.ts';
+import { headersOfCopy, isValidJobId, JOB_ID_HEADER, MAX_JOB_ID_BYTES, sentHeader } from '../../record/job-id.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { writeUtf8 } from '../../record/utf8.ts';
 import {
@@ -129,8 +129,7 @@ function completed(given: RecordToSend, read: RecordToSend): RecordToSend {
   const field = <Name extends keyof RecordToSend>(name: Name) => (Object.hasOwn(given, name) ? given : read)[name];
   // `partition` is not a getter, so a copy has it unless the caller removed it.
   const { partition, deliverAt, delay, expiresAt } = given;
-  const headers = Object.hasOwn(given, 'headers') ? given.headers : headersOfCopy(read.headers as readonly RecordHeader[]);
-  const record = { key: field('key'), value: field('value'), headers, timestamp: field('timestamp'), partition };
+  const record = { key: field('key'), value: field('value'), headers: field('headers'), timestamp: field('timestamp'), partition };
   if ((deliverAt ?? delay ?? expiresAt) !== undefined) Object.assign(record, { deliverAt, delay, expiresAt });
   if (Object.hasOwn(given, 'jobId')) Object.assign(record, { jobId: given.jobId });
   return record.timestamp === read.timestamp && isStoredOddly(read) ? Object.assign(record, { offset: read.offset }) : record;
@@ -199,7 +198,7 @@ function encodedHeader(header: GivenHeader): RecordHeader {
   const key = isPair(header) ? header[0] : header?.key;
   const value = isPair(header) ? header[1] : header?.value;
   if (typeof key !== 'string') throw wrongHeaders(header);
-  return { key, value: bytesOf(value, 'header', key) };
+  return sentHeader(key, bytesOf(value, 'header', key));
 }
 
 function isPair(header: GivenHeader): header is readonly [string, Data] {

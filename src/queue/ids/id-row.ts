@@ -1,21 +1,20 @@
 /**
  * What a partition remembers of a job with an id. A row has the same 24 bytes in memory, in changes and in snapshots. Big-endian:
  *
- *    0  u32 x 3  the first three words of the id's murmur3 (src/record/murmur3.ts)
+ *    0  u32 x 3  the first three words of the id's SHA-256
  *   12  u48      the job's offset
  *   18  u48      timeMs * 4 + kind
  */
 import { readUint32, writeInt32 } from '../../base/big-endian.ts';
+import type { Cryptography } from '../../base/cryptography.ts';
 
 export const ROW_BYTES = 24;
 
 export const RowKind = {
-  /** The row's time is when the job was sent. */
+  /** The row's time is when the job was sent or rescheduled. */
   sent: 0,
-  /** The row's time is when the job is due, which is after its window. */
-  delayed: 1,
   /** The row's time is when the job was cancelled. */
-  cancelled: 2,
+  cancelled: 1,
 } as const;
 export type RowKind = (typeof RowKind)[keyof typeof RowKind];
 
@@ -34,6 +33,12 @@ export interface IdRow extends RowKey {
 
 const [OFFSET, TIME] = [12, 18];
 const KINDS = 4;
+
+/** Ids may come from strangers. With a weaker hash, they could make up an id that suppresses somebody else's job. */
+export function hashOf(id: Uint8Array, cryptography: Pick<Cryptography, 'hash'>): IdHash {
+  const digest = cryptography.hash('sha256', id);
+  return [readUint32(digest, 0), readUint32(digest, 4), readUint32(digest, 8)];
+}
 
 export function isSameHash(a: IdHash, b: IdHash): boolean {
   return a[0] === b[0] && a[1] === b[1] && a[2] === b[2];

@@ -81,11 +81,11 @@ export class JobIds {
     assert(nextOffset > this.checkedTo, 'a check moves on', nextOffset);
     const isNew = (offset: number) => offset >= this.checkedTo && offset < nextOffset && !this.skipped.has(offset);
     for (const offset of duplicates) {
-      assert(isNew(offset), 'a duplicate is checked once, and was not cancelled', offset);
+      assert(isNew(offset), 'a duplicate is checked once', offset);
       this.skipped.add(offset);
     }
     for (const row of rows) {
-      assert(isNew(row.offset), 'a job is checked once, and is neither cancelled nor a duplicate', row);
+      assert(isNew(row.offset), 'a job is checked once, and is no duplicate', row);
       this.table.set(row);
     }
     this.counts.duplicates += duplicates.length;
@@ -96,6 +96,7 @@ export class JobIds {
   }
 
   #cancel(row: IdRow, groups: Groups): void {
+    assert(row.offset < this.checkedTo, 'a cancelled job is checked', row);
     if (!this.skipped.add(row.offset)) return;
     this.counts.cancelled++;
     this.table.set(row);
@@ -105,6 +106,7 @@ export class JobIds {
 
   /** Another caller may have cancelled the job in the same moment. */
   #reschedule(row: IdRow, dueMs: number, groups: Groups): void {
+    assert(row.offset < this.checkedTo, 'a rescheduled job is checked', row);
     if (this.skipped.has(row.offset)) return;
     this.table.set(row);
     this.setDue(row.offset, dueMs);

@@ -37,6 +37,11 @@ describe('a record that is formatted as a line and parsed again', () => {
     );
   });
 
+  it("has its job's id only as that of the original", () => {
+    const nameIn = (fields: string) => parse(`{${fields},"headers":{"flotilla-job-id":"a"}}`)?.headers?.[0]?.key;
+    expect([nameIn('"value":1'), nameIn('"value":1,"offset":0')]).toEqual(['flotilla-job-id', 'flotilla-original-job-id']);
+  });
+
   it('keeps everything except its timestamp in base64 key-value format', () => {
     fc.assert(
       fc.property(records, (record) => {

@@ -130,6 +130,12 @@ test('flotilla queue shows, reschedules and cancels a job', async () => {
   expect(await queue('cancel', 'notes', 'note-2')).toMatchObject({ code: 1, err: expect.stringContaining('knows no job') });
 });
 
+test('a record that was read from a topic is sent again without its id', async () => {
+  const read = { value: 'a', offset: 0, headers: { 'flotilla-job-id': 'a' } };
+  await queueWith('copies', [read, read]);
+  expect(await api.get('/api/topics/copies/job?id=a')).toEqual({});
+});
+
 test('a schedule is set and changed over REST and on the command line, and its numbers keep their digits', async () => {
   await api.post('/api/topics', { name: 'reports', partitions: 1 });
   const path = '/api/schedules/reports/eu%2Fdaily';
@@ -144,4 +150,6 @@ test('a schedule is set and changed over REST and on the command line, and its n
   expect(await api.get('/api/schedules')).toMatchObject({ total: 1 });
   await api.delete(path);
   expect((await api.call('GET', path)).status).toBe(404);
+  await api.fetch(path, { method: 'PUT', body: '{"cron": "@daily", "value": 1}' });
+  expect((await run(['topic', 'delete', 'reports'], { bootstrap: new URL(cluster.url).host })).err).toContain('also deleted 1 schedule');
 });

@@ -6,6 +6,7 @@ import { expect, test } from 'vitest';
 import { seeds } from '../../seeds.ts';
 import { further, variants } from '../../variants.ts';
 import { jumpClocks } from '../clock-jumps.ts';
+import { expectSameReplicas } from '../same-replicas.ts';
 
 const [IDS, STEPS] = [30, 6];
 const call = { timeoutMs: 300_000 };
@@ -52,7 +53,7 @@ test.each(seeds([1, ...variants(2)], further(2)))(
   'seed %i: each job runs, and none that is a duplicate, cancelled or early',
   async (seed) => {
     // Small segments make a restarted broker begin from a snapshot of the ids.
-    const topics = [{ name: 'jobs', partitions: 2, configs: { 'segment.ms': '5000' } }];
+    const topics = [{ name: 'jobs', partitions: 2, configs: { 'segment.ms': '5000', 'flotilla.job.id.window.ms': '1h' } }];
     const { faults } = await simulate({ seeds: [seed], topics }, async (cluster, random) => {
       const client = await cluster.client();
       await client.admin.queues.reset({ topic: 'jobs', group: 'live' }, 'beginning', call);
@@ -71,6 +72,7 @@ test.each(seeds([1, ...variants(2)], further(2)))(
       expect([ran.sort(), [...late.keys()].sort()]).toEqual(Array(2).fill(jobs.map(({ place }) => place).sort()));
       expect(jobs.filter(({ place, dueMs }) => live.get(place)! < dueMs)).toEqual([]);
       expect(Math.min(jobs.length, cancelled.size)).toBeGreaterThan(5);
+      for (const partition of [0, 1]) await expectSameReplicas(cluster, 'jobs', partition);
     });
     expect(faults).toBeGreaterThan(2);
   },

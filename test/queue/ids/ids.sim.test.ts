@@ -70,6 +70,24 @@ describe('a duplicate', () => {
     expect([await drain(), await drain('late')]).toEqual(Array(2).fill(['a1', 'plain', 'a4']));
   });
 
+  scenario('is skipped beyond the window only while its job waits for every group', SHORT, async ({ queues, send, worker, drain }) => {
+    await queues.reset({ ...name, group: 'forgotten' }, 'beginning');
+    await Promise.all([send('a1'), send('b1'), send('c1'), send('d1', { delay: 3_600_000 })]);
+    await delay(22_000);
+    await send('a2');
+    const queue = worker();
+    const [a, b, c] = await queue.receive({ maxRecords: 3 });
+    await Promise.all([a!.ack(), c!.release({ delay: 60_000 })]);
+    for (const value of ['a3', 'b2', 'c2', 'd2']) await send(value);
+    expect(await drain()).toEqual(['a3', 'b2']);
+    await b!.ack();
+    await queue.close();
+    await queues.reset(name, 'end');
+    await send('d3');
+    expect(await drain()).toEqual(['d3']);
+    expect([await queues.cancel('jobs', 'a'), await drain('forgotten')]).toEqual([true, ['b1', 'c1', 'b2', 'd3']]);
+  });
+
   scenario('is found in a large compressed batch', {}, async ({ client, drain }) => {
     const records = Array.from({ length: 4_500 }, (_, at) => ({ value: `${at}`, jobId: `${Math.floor(at / 1_100)}` }));
     await client.producer({ compression: 'gzip' }).sendBatch('jobs', records);
@@ -82,9 +100,9 @@ describe('a duplicate', () => {
     const [endA, endB] = [await begin('a1'), await begin('b1')];
     for (const value of ['a2', 'b2', 'c2']) await send(value);
     await delay(25_000);
-    await send('b3');
+    await send('c3');
     await Promise.all([endA('abort'), endB('commit')]);
-    expect(await drain()).toEqual(['b1', 'a2', 'b3']);
+    expect(await drain()).toEqual(['b1', 'a2', 'c3']);
   });
 
   scenario('is not lost with its record, and a deleted job frees its id', {}, async ({ client, queues, send, drain }) => {
@@ -103,10 +121,28 @@ describe('a duplicate', () => {
     await queues.configure(name.group, { set });
     await send('a1');
     const [job] = await worker().receive();
-    await client.producer().sendBatch('jobs', [job!, { ...job!, value: 'next' }]);
+    const headers = Object.fromEntries(job!.headers.map(({ key, value }) => [key, value]));
+    const copies = [job!, { ...job!, value: 'spread' }, { value: 'list', headers: job!.headers }, { value: 'object', headers }];
+    await client.producer().sendBatch('jobs', [...copies, { ...job!, value: 'on purpose', jobId: job!.jobId }]);
     await job!.reject();
-    expect([job!.jobId, await drain()]).toEqual(['a', ['a1', 'next']]);
+    expect([job!.jobId, await drain()]).toEqual(['a', ['a1', 'spread', 'list', 'object']]);
     expect(await cluster.records('dlq.jobs')).toMatchObject([{ headers: { 'flotilla-original-job-id': 'a' } }]);
+  });
+
+  scenario('does not replace its unfinished job when compaction is turned on', { 'segment.ms': '1s' }, async (scene) => {
+    const { cluster, client, send, drain } = scene;
+    await client.admin.alterBrokerConfigs(undefined, { set: { 'log.cleaner.backoff.ms': '1000' } });
+    for (const value of ['a1', 'a2']) await send(value, { key: 'a', delay: 12_000 });
+    await client.admin.alterTopicConfigs('jobs', { set: { 'cleanup.policy': 'compact' } });
+    // The segment of a log's last record is not compacted.
+    await delay(2_000);
+    await send('last', { key: 'z', jobId: undefined });
+    for (const due of [['last'], ['a1']]) {
+      await delay(6_000);
+      expect(await drain()).toEqual(due);
+    }
+    await delay(3_000);
+    expect(await cluster.records('jobs')).toMatchObject([{ value: 'a2' }, { value: 'last' }]);
   });
 
   scenario('that may be in another partition is a finding', {}, async ({ client, queues, send, drain }) => {
@@ -135,7 +171,8 @@ describe('a job', () => {
     for (const id of 'abcd') await send(id);
     expect(await queues.job('jobs', 'b')).toMatchObject({ offset: 1, state: 'waiting', groups: [], record: { offset: 1 } });
     const [, b, c, d] = await worker().receive();
-    await Promise.all([b!.ack(), c!.reject(), d!.release({ delay: 60_000 })]);
+    await Promise.all([b!.ack(), c!.reject({ reason: 'c' }), d!.release({ delay: 60_000, reason: 'd' })]);
+    for (const id of 'cd') expect((await queues.job('jobs', id))?.groups).toMatchObject([{ reason: id }]);
     expect(await Promise.all([...'abcde'].map(stateOf))).toEqual(['running', 'done', 'dead', 'retrying', undefined]);
     expect(await queues.delayed(name)).toMatchObject([{ jobId: 'd', deliveries: 1 }]);
     expect(await Promise.all([...'abe'].map(changes))).toEqual(Array(3).fill([false, false]));
@@ -179,17 +216,17 @@ describe('a job', () => {
     expect(await drain()).toEqual(['c1']);
   });
 
-  scenario('can be changed behind an open transaction', {}, async ({ queues, send, begin, drain, stateOf }) => {
-    const end = await begin('t1');
-    await (await begin('b0'))('abort');
-    for (const value of ['a1', 'a2', 'b1', 'b2']) await send(value);
-    expect([await stateOf('t'), await stateOf('a')]).toEqual([undefined, 'waiting']);
-    expect([await queues.cancel('jobs', 'a'), await queues.reschedule('jobs', 'b', { delay: 5_000 })]).toEqual([true, true]);
-    await send('a3');
+  scenario('behind an open transaction is changed once that has ended', {}, async ({ queues, send, begin, drain, stateOf }) => {
+    await send('b1');
+    const end = await begin('a1');
+    await send('a2');
+    expect([await stateOf('c'), await queues.cancel('jobs', 'b')]).toEqual([undefined, true]);
+    const changed = queues.reschedule('jobs', 'a', { delay: 60_000 });
+    await expect(queues.job('jobs', 'a', { timeoutMs: 2_000 })).rejects.toThrow('open transaction');
     await end('commit');
-    expect(await drain()).toEqual(['t1', 'a3']);
-    await delay(5_000);
-    expect(await drain()).toEqual(['b1']);
+    expect([await changed, await drain(), await queues.cancel('jobs', 'a')]).toEqual([true, [], true]);
+    await send('a3');
+    expect(await drain()).toEqual(['a3']);
   });
 
   scenario('leaves the line of its key when it is cancelled or put off', {}, async ({ queues, send, worker, drain }) => {
@@ -234,4 +271,13 @@ scenario('a topic refuses ids that it cannot honour', { ...SHORT, 'flotilla.job.
   await send('c2', { key: 'c' });
   expect(await drain()).toEqual(['c1', 'c2']);
   await expect(client.admin.queues.cancel('jobs', 'c')).rejects.toThrow('ignores job ids');
+});
+
+scenario('records without an id take no room among the ids', { 'flotilla.job.id.max.count': '3' }, async ({ send, begin, drain }) => {
+  const end = await begin('a');
+  for (const value of 'xyz') await send(value, { jobId: undefined });
+  for (const id of 'bc') await send(id);
+  await expect(send('d')).rejects.toThrow('has 3 job ids');
+  await end('commit');
+  expect(await drain()).toEqual([...'axyzbc']);
 });

@@ -5,7 +5,7 @@ import { type IdRow, RowKind } from '../../../src/queue/ids/id-row.ts';
 import { FIRST_KEY, IdTable } from '../../../src/queue/ids/id-table.ts';
 import { JobIds } from '../../../src/queue/ids/job-ids.ts';
 import { BLOCK_OFFSETS, OffsetSet } from '../../../src/queue/ids/offset-set.ts';
-import { isInWindow, rowOf } from '../../../src/queue/ids/window.ts';
+import { isInWindow } from '../../../src/queue/ids/window.ts';
 import { PartitionQueues } from '../../../src/queue/partition-queues.ts';
 import type { Replica } from '../../../src/raft/types.ts';
 import { MAX_SCHEDULED_MS } from '../../../src/record/schedule.ts';
@@ -56,7 +56,7 @@ test('a set of offsets counts any range, and keeps a block that reaches beyond a
 });
 
 test('a time that was far ahead does not take an id until then', () => {
-  const row = rowOf(FIRST_KEY, 1_000_000, 0, 60_000);
+  const row = { ...FIRST_KEY, kind: RowKind.sent, timeMs: 1_000_000 };
   expect([0, 990_000, 1_060_999, 1_061_000].map((atMs) => isInWindow(row, atMs, 60_000))).toEqual([false, true, true, false]);
 });
 

@@ -3,19 +3,32 @@
  * go through the groups' writer, so a worker need not wait for them: a lock commits only if the decision before it does.
  */
 import { must } from '../../../base/assert.ts';
+import type { Cryptography } from '../../../base/cryptography.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { type IdHash, type IdRow, RowKind } from '../../../queue/ids/id-row.ts';
+import { hashOf, type IdRow, RowKind } from '../../../queue/ids/id-row.ts';
 import { IdTable } from '../../../queue/ids/id-table.ts';
 import type { JobIds } from '../../../queue/ids/job-ids.ts';
-import { isInWindow, rowOf } from '../../../queue/ids/window.ts';
-import { murmur3 } from '../../../record/murmur3.ts';
+import { isInWindow, waitsForAll } from '../../../queue/ids/window.ts';
 import type { OpenedBatch, OpenedRecord } from '../../../record/opened-batch.ts';
 import { partitionForKey } from '../../../record/partitioner.ts';
-import { idTimeOf } from '../../partition/id-arrivals.ts';
-import type { QueueContext } from '../context.ts';
+import { type IdClock, idTimeOf } from '../../partition/id-arrivals.ts';
+import type { Partition } from '../../partition/partition.ts';
+import type { PartitionBatches } from '../batch-cache.ts';
+import type { ChangeWriter } from '../change-writer.ts';
 
 /** One step takes a few milliseconds. */
 const STEP_RECORDS = 2_000;
+
+/** The parts of a QueueContext that the check uses. */
+interface CheckerContext {
+  readonly partition: Partition;
+  readonly writer: ChangeWriter;
+  readonly batches: PartitionBatches;
+  readonly clock: IdClock;
+  readonly cryptography: Cryptography;
+  readonly counts: { duplicate: number };
+  readonly partitionCountOf: (topic: string) => number;
+}
 
 interface Step {
   readonly type: 'idsChecked';
@@ -25,15 +38,8 @@ interface Step {
   misplaced: number;
 }
 
-const words = new Uint32Array(4);
-
-export function hashOf(id: Uint8Array): IdHash {
-  murmur3(id, words);
-  return [words[0] as number, words[1] as number, words[2] as number];
-}
-
 export class IdChecker {
-  readonly #context: Omit<QueueContext, 'ids'>;
+  readonly #context: CheckerContext;
   readonly #released: () => void;
   /** The decisions that are not committed yet. */
   readonly #rows = new IdTable();
@@ -45,7 +51,7 @@ export class IdChecker {
   #stepping: Promise<void> | undefined;
 
   /** `released` is called when reserved jobs are available again. */
-  constructor(context: Omit<QueueContext, 'ids'>, released: () => void) {
+  constructor(context: CheckerContext, released: () => void) {
     this.#context = context;
     this.#released = released;
   }
@@ -89,31 +95,20 @@ export class IdChecker {
     return this.#reserved.has(offset);
   }
 
-  /** Runs the work once all decisions about these records are committed. Nothing checks, reads or locks them until it ends. */
-  async reserve<T>(offsets: readonly number[], work: () => Promise<T>): Promise<T> {
-    for (const offset of offsets) this.#reserved.set(offset, (this.#reserved.get(offset) ?? 0) + 1);
+  /** Runs the work once all decisions about these jobs are committed. No group reads or locks them until it ends. */
+  async reserve<T>(jobs: readonly IdRow[], work: () => Promise<T>): Promise<T> {
+    for (const { offset } of jobs) this.#reserved.set(offset, (this.#reserved.get(offset) ?? 0) + 1);
     try {
       await this.#context.writer.committed();
       return await work();
     } finally {
-      for (const offset of offsets) {
+      for (const { offset } of jobs) {
         const left = must(this.#reserved.get(offset), 'a reservation is counted', offset) - 1;
         if (left > 0) this.#reserved.set(offset, left);
         else this.#reserved.delete(offset);
       }
       this.#released();
     }
-  }
-
-  /** Returns the row for an unchecked record, or undefined if it is a duplicate of the id's previous job. */
-  decide(hash: IdHash, record: OpenedRecord, previous: IdRow | undefined): IdRow | undefined {
-    const { idSettings, logStartOffset } = this.#context.partition;
-    const { offset } = record;
-    const arrival = this.state?.arrivals.find((_, at, all) => (all[at + 1]?.offset ?? Number.POSITIVE_INFINITY) > offset);
-    const { atMs } = must(arrival, 'an unchecked record has an arrival', offset);
-    const exists = previous !== undefined && previous.kind !== RowKind.cancelled && previous.offset >= logStartOffset;
-    if (exists && isInWindow(previous, atMs, idSettings.jobIdWindowMs)) return undefined;
-    return rowOf({ hash, offset }, atMs, this.dueOf(record), idSettings.jobIdWindowMs);
   }
 
   /** Checks some more records. Callers share a step. Errors: NOT_LEADER_OR_FOLLOWER, those of Partition.read. */
@@ -145,7 +140,7 @@ export class IdChecker {
 
   /** A job of an open transaction may still take its id, or not. */
   #checkableTo(): number {
-    return Math.min(this.#context.partition.readableTo('read_committed'), this.#firstReserved(this.position));
+    return this.#context.partition.readableTo('read_committed');
   }
 
   #firstReserved(from: number): number {
@@ -190,21 +185,29 @@ export class IdChecker {
   }
 
   #checkBatch(batch: OpenedBatch, step: Step, end: number): void {
-    const { table, skipped } = must(this.state, 'ids have arrived');
+    const { table, arrivals } = must(this.state, 'ids have arrived');
+    const arrival = arrivals.find((_, at) => (arrivals[at + 1]?.offset ?? Number.POSITIVE_INFINITY) > (batch.records[0]?.offset ?? 0));
+    const { atMs } = must(arrival, 'an unchecked batch has an arrival', step.nextOffset);
     for (const record of batch.records.slice(batch.search(step.nextOffset), batch.search(end))) {
       const { offset, keyLength } = record;
       const id = batch.jobId(record);
-      if (id === undefined || skipped.has(offset)) continue;
+      if (id === undefined) continue;
       if (keyLength < 0 && partitionForKey(id, this.#partitionCount) !== this.#context.partition.partition) step.misplaced++;
-      const hash = hashOf(id);
-      const row = this.decide(hash, record, this.#rows.before(hash, offset) ?? table.before(hash, offset));
-      if (row === undefined) {
+      const hash = hashOf(id, this.#context.cryptography);
+      if (this.#takesId(this.#rows.before(hash, offset) ?? table.before(hash, offset), atMs)) {
         step.duplicates.push(offset);
         this.#duplicates.add(offset);
       } else {
+        const row = { hash, offset, kind: RowKind.sent, timeMs: atMs };
         step.rows.push(row);
         this.#rows.set(row);
       }
     }
+  }
+
+  #takesId(job: IdRow | undefined, atMs: number): boolean {
+    const { idSettings, logStartOffset, state } = this.#context.partition;
+    if (job === undefined || job.kind === RowKind.cancelled || job.offset < logStartOffset) return false;
+    return isInWindow(job, atMs, idSettings.jobIdWindowMs) || waitsForAll(job, must(state.queues, 'ids have arrived').groups);
   }
 }

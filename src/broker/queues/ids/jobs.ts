@@ -1,14 +1,13 @@
-/** Looks up, cancels and reschedules a job by its id, for all groups of a partition. Errors: those of {@link withJobs}. */
+/** Looks up, cancels and reschedules a job by its id, for all groups of a partition. Errors: those of {@link findJobs}. */
 import { FlotillaError } from '../../../base/errors.ts';
-import { RowKind } from '../../../queue/ids/id-row.ts';
-import { rowOf } from '../../../queue/ids/window.ts';
+import { type IdRow, RowKind } from '../../../queue/ids/id-row.ts';
 import { NEVER, type QueueState } from '../../../queue/queue-state.ts';
 import { checkSchedule } from '../../partition/delayed-records.ts';
 import { idTimeOf } from '../../partition/id-arrivals.ts';
 import type { QueueContext } from '../context.ts';
 import { type BatchRecord, slicesOf } from '../selection.ts';
 import { storedRecord } from '../stored-record.ts';
-import { type FoundJob, withJobs } from './search.ts';
+import { findJobs } from './search.ts';
 
 /** A larger record is left out of a response. */
 export const MAX_SHOWN_BYTES = 2 << 20;
@@ -26,7 +25,7 @@ interface Progress {
 export interface DescribedJob extends Omit<Progress, 'deliveries'> {
   readonly offset: number;
   readonly timestamp: number;
-  readonly groups: (Progress & { readonly groupId: string })[];
+  readonly groups: (Progress & { readonly groupId: string; readonly reason: string })[];
   readonly chunks: Uint8Array[];
 }
 
@@ -36,30 +35,27 @@ export interface ChangedJob {
   readonly isChanged: boolean;
 }
 
-export function describeJob(context: QueueContext, id: Uint8Array, signal: AbortSignal): Promise<DescribedJob | undefined> {
-  return withJobs(context, { id, signal, isChange: false }, async (jobs) => {
-    const newest = await newestOf(context, jobs);
-    if (newest === undefined) return undefined;
-    const { offset, timestamp, start, end } = newest.record;
-    const chunks = end - start > MAX_SHOWN_BYTES ? [] : slicesOf([newest], context.crc32c);
-    return { offset, timestamp, chunks, ...progressOf(context, offset, context.ids.dueOf(newest.record)) };
-  });
+export async function describeJob(context: QueueContext, id: Uint8Array, signal: AbortSignal): Promise<DescribedJob | undefined> {
+  const newest = await newestOf(context, await findJobs(context, id, signal));
+  if (newest === undefined) return undefined;
+  const { offset, timestamp, start, end } = newest.record;
+  const chunks = end - start > MAX_SHOWN_BYTES ? [] : slicesOf([newest], context.crc32c);
+  return { offset, timestamp, chunks, ...progressOf(context, offset, context.ids.dueOf(newest.record)) };
 }
 
 /** It also cancels the id's earlier jobs that are not done, because nobody could name them afterwards. */
-export function cancelJob(context: QueueContext, id: Uint8Array, signal: AbortSignal): Promise<ChangedJob> {
+export async function cancelJob(context: QueueContext, id: Uint8Array, signal: AbortSignal): Promise<ChangedJob> {
   const { writer, clock, counts, ids } = context;
-  const mayBeCancelled = ({ row }: FoundJob) => {
-    const { state } = progressOf(context, row.offset);
+  const mayBeCancelled = ({ offset }: IdRow) => {
+    const { state } = progressOf(context, offset);
     return state !== State.running && state < State.done;
   };
-  return withJobs(context, { id, signal, isChange: true }, async (jobs) => {
-    const newest = await newestOf(context, jobs);
-    if (newest === undefined) return { isChanged: false };
+  const jobs = await findJobs(context, id, signal);
+  const newest = await newestOf(context, jobs);
+  if (newest === undefined) return { isChanged: false };
+  return ids.reserve(jobs, async () => {
     const timeMs = idTimeOf(clock);
-    const rowsOf = ({ row, duplicates }: FoundJob) =>
-      [row.offset, ...duplicates].map((offset) => ({ hash: row.hash, offset, kind: RowKind.cancelled, timeMs }));
-    const rows = jobs.filter(mayBeCancelled).flatMap(rowsOf);
+    const rows = jobs.filter(mayBeCancelled).map((row) => ({ ...row, kind: RowKind.cancelled, timeMs }));
     if (rows.length > 0) await writer.write({ type: 'jobsCancelled', rows });
     counts.cancelled += rows.length;
     return { timestamp: newest.record.timestamp, isChanged: ids.skips(newest.record.offset) };
@@ -67,11 +63,11 @@ export function cancelJob(context: QueueContext, id: Uint8Array, signal: AbortSi
 }
 
 /** Further errors: INVALID_RECORD. */
-export function rescheduleJob(context: QueueContext, id: Uint8Array, dueMs: number, signal: AbortSignal): Promise<ChangedJob> {
-  const { writer, clock, partition } = context;
-  return withJobs(context, { id, signal, isChange: true }, async (jobs) => {
-    const newest = await newestOf(context, jobs);
-    if (newest === undefined) return { isChanged: false };
+export async function rescheduleJob(context: QueueContext, id: Uint8Array, dueMs: number, signal: AbortSignal): Promise<ChangedJob> {
+  const { writer, clock, partition, ids } = context;
+  const newest = await newestOf(context, await findJobs(context, id, signal));
+  if (newest === undefined) return { isChanged: false };
+  return ids.reserve([newest.row], async () => {
     const { offset, timestamp, schedule } = newest.record;
     const { state } = progressOf(context, offset);
     if (state === State.running || state >= State.dead) return { timestamp, isChanged: false };
@@ -81,17 +77,16 @@ export function rescheduleJob(context: QueueContext, id: Uint8Array, dueMs: numb
       const expiry = new Date(schedule.expiresAtMs).toISOString();
       throw new FlotillaError('INVALID_RECORD', `The job expires at ${expiry}. Choose an earlier time, or cancel it and send it again.`);
     }
-    await writer.write({ type: 'jobsRescheduled', rows: [rowOf(newest.row, nowMs, dueMs, partition.idSettings.jobIdWindowMs)], dueMs });
+    await writer.write({ type: 'jobsRescheduled', rows: [{ ...newest.row, timeMs: nowMs }], dueMs });
     return { timestamp, isChanged: true };
   });
 }
 
-async function newestOf(context: QueueContext, jobs: readonly FoundJob[]): Promise<(FoundJob & BatchRecord) | undefined> {
-  const job = jobs.at(-1);
-  const stored = job && (await storedRecord(context, job.row.offset));
-  // It rejects if the leadership has ended, and the reservation with it.
+async function newestOf(context: QueueContext, [row]: readonly IdRow[]): Promise<(BatchRecord & { readonly row: IdRow }) | undefined> {
+  const stored = row && (await storedRecord(context, row.offset));
+  // It rejects if the leadership has ended during the read.
   await context.writer.committed();
-  return job && stored && { ...job, ...stored };
+  return row && stored && { ...stored, row };
 }
 
 /** `firstDueMs` is the job's time for a group that has not read it. */
@@ -114,7 +109,11 @@ function progressOf(
       ? { state: State.running, deliveries: open.deliveries, dueMs: 0 }
       : waiting(open.timeMs, open.deliveries);
   };
-  const groups = Array.from(partition.state.queues?.groups ?? [], ([groupId, group]) => ({ groupId, ...inGroup(group) }));
+  const groups = Array.from(partition.state.queues?.groups ?? [], ([groupId, group]) => ({
+    groupId,
+    ...inGroup(group),
+    reason: group.deadReasons.get(offset) ?? group.openReasons.get(offset) ?? '',
+  }));
   const { state, dueMs } = groups.toSorted((a, b) => a.state - b.state || a.dueMs - b.dueMs)[0] ?? inGroup(undefined);
   return { state, dueMs, groups: groups.sort((a, b) => (a.groupId < b.groupId ? -1 : 1)) };
 }

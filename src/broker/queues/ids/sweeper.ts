@@ -73,12 +73,14 @@ export class IdSweeper {
     const nowMs = idTimeOf(clock);
     // An unchecked record may be the duplicate of a job whose window has ended since it came.
     const uncheckedMs = position < partition.logEndOffset ? (arrivals[0]?.atMs ?? nowMs) : nowMs;
+    const isRoomy = table.size <= maxJobIds * SHARE_WITHOUT_GROUPS;
+    const delayedFrom = partition.state.queues?.heldFrom(nowMs) ?? 0;
     return (row) => {
       const { offset } = row;
       if (offset < partition.logStartOffset) return false;
-      if (offset >= position || isInWindow(row, nowMs, windowMs) || isInWindow(row, uncheckedMs, windowMs)) return true;
+      if (isInWindow(row, nowMs, windowMs) || isInWindow(row, uncheckedMs, windowMs)) return true;
       if (row.kind === RowKind.cancelled) return false;
-      if (groups.length === 0) return table.size <= maxJobIds * SHARE_WITHOUT_GROUPS || rescheduled.get(offset) !== undefined;
+      if (groups.length === 0) return isRoomy || offset >= delayedFrom || rescheduled.get(offset) !== undefined;
       return groups.some(({ nextOffset, open, dead }) => offset >= nextOffset || (open.get(offset) ?? dead.get(offset)) !== undefined);
     };
   }

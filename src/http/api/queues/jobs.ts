@@ -22,7 +22,7 @@ const describedJob = v.object({
   offset: v.number(),
   state: s.noted(state, 'With several groups, the first of these states that one of them has.'),
   dueAt,
-  groups: v.array(v.object({ group: v.string(), state, deliveries: v.number(), dueAt })),
+  groups: v.array(v.object({ group: v.string(), state, deliveries: v.number(), dueAt, reason: s.maybeString })),
   record,
 });
 

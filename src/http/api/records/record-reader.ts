@@ -8,6 +8,7 @@ import { formatValue, quoted } from '../../../base/format-value.ts';
 import { isObject } from '../../../base/json/exact.ts';
 import { nearest } from '../../../base/nearest.ts';
 import type { RecordSchedule } from '../../../client/index.ts';
+import { headersOfCopy } from '../../../record/job-id.ts';
 import type { RecordHeader } from '../../../record/types.ts';
 import { type RecordPart, unframe } from '../../../schema/framing.ts';
 import { type Form, forms } from '../../../values/json/forms.ts';
@@ -104,7 +105,8 @@ export class RecordReader {
   }
 
   #outgoing(record: Fields, key: Uint8Array | null, value: Uint8Array | null, given: readonly RecordHeader[]): Outgoing {
-    const own = given.length === 0 ? given : given.filter((header) => !this.#isStale(header, record));
+    const fresh = given.length === 0 ? given : given.filter((header) => !this.#isStale(header, record));
+    const own = record['offset'] === undefined ? fresh : headersOfCopy(fresh);
     return {
       key,
       value,
