@@ -1,5 +1,7 @@
 /** `flotilla queue list | describe | config | pause | resume | dead | retry | discard | reset | delete`. */
+import { isUtf8 } from 'node:buffer';
 import { describeQueues, limitsText } from '../../admin/queues.ts';
+import { printable } from '../../base/format-value.ts';
 import {
   type DeadLettersOptions,
   escapeKey,
@@ -21,8 +23,15 @@ const SHOWN_REASON = 200;
 const titleOf = ({ topic, group }: QueueName) => `${topic} for ${group}`;
 const since = (timeMs: number) => Math.max(0, Date.now() - timeMs);
 export const textOf = (bytes: Uint8Array | null | undefined) => (bytes ? new TextDecoder().decode(bytes) : bytes);
-export const shown = (bytes: Uint8Array | null | undefined) =>
-  bytes ? escapeKey(bytes.subarray(0, SHOWN_BYTES)) + (bytes.length > SHOWN_BYTES ? '…' : '') : '-';
+
+/** The start of a key or a value, for a table. */
+export function shown(bytes: Uint8Array | null | undefined): string {
+  if (!bytes) return '-';
+  const start = bytes.subarray(0, SHOWN_BYTES);
+  // With `stream`, the decoder drops a character that was cut.
+  const text = isUtf8(bytes) ? printable(new TextDecoder().decode(start, { stream: true })) : escapeKey(start);
+  return bytes.length > SHOWN_BYTES ? `${text}…` : text;
+}
 
 function countsOf({ waiting, delayed, inWork, dead, waitingSince }: QueueCounts): string[] {
   return [...[waiting, delayed, inWork, dead].map(integerText), waitingSince === undefined ? '-' : shortDuration(since(waitingSince))];
