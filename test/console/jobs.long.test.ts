@@ -73,7 +73,7 @@ describe.each([
     await checkBelow('job');
 
     await user.press(`Reschedule ${ID}`);
-    await user.fill({ Due: '2999-01-01T09:00' });
+    await user.fill({ Due: '2199-01-01T09:00' });
     await user.press('Reschedule');
     await user.dialog.getByRole('alert').getByText('retention.ms').waitFor();
     await tab.check(`reschedule-${device}`);
@@ -189,6 +189,17 @@ test('a dialog says so if a worker has taken the job meanwhile', async () => {
   expect(await job!.ack()).toBe(true);
 });
 
+test('a job that is edited and sent again is no duplicate', async () => {
+  const { topic, group } = await queueWithJobs('edited');
+  await using tab = await visit(browser, cluster.url);
+  const user = userAt(tab.page);
+  await tab.open(`#/topics/${topic}/0/0`);
+  await user.press('Edit and send again');
+  await user.confirm('Send');
+  await using queue = cluster.client.queue(topic, { group });
+  expect(await queue.receive({ waitMs: 20_000 })).toMatchObject([{ offset: 3, headers: [{ key: 'flotilla-original-job-id' }] }]);
+});
+
 test('a schedule says why it fails once its new owner may not write', async () => {
   const { admin } = cluster.client;
   const rule = { principal: 'writer', operation: 'write', resourceType: 'topic', resourceName: 'owned' } as const;
@@ -203,7 +214,7 @@ test('a schedule says why it fails once its new owner may not write', async () =
   expect(await user.command()).toContain('flotilla schedule owner owned often writer');
   await user.confirm('Change owner');
   await admin.acls.delete(rule);
-  await tab.page.getByRole('alert').getByText('writer').waitFor();
+  await tab.page.getByRole('alert').getByText('User:writer may not write').waitFor();
   await tab.check('failing-schedule');
 });
 

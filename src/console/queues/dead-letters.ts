@@ -11,14 +11,14 @@ import { Button } from '../parts/layout.ts';
 import { Empty, loaded } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { visible } from '../records/code.ts';
-import type { WithRecord } from '../records/record.ts';
+import { isJobIdHeader, type WithRecord } from '../records/record.ts';
 import { jobLink, loadJobs, moreJobs, placeOf, type QueueName, recordLink, valueColumn } from './job-rows.ts';
 
 type Row = WithRecord<DeadLetter>;
 
 const CAUSES = { rejected: 'Rejected', exhausted: 'Too many failures', expired: 'Expired', unreadable: 'Unreadable' } as const;
 
-const idOf = ({ record }: Row) => record?.headers.findLast(({ key }) => key === 'flotilla-job-id')?.value ?? '';
+const idOf = ({ record }: Row) => record?.headers.findLast(isJobIdHeader)?.value ?? '';
 
 export function deadLetterButtons(name: QueueName) {
   const button = (action: 'retry' | 'discard', text: string) =>

@@ -20,13 +20,16 @@ interface Place {
   readonly offset: number;
 }
 
+/** A long value in the same row would otherwise squeeze a short id into several lines. */
+const UNBROKEN_ID = 16;
+
 export const placeOf = ({ partition, offset }: Place) => `${partition}:${offset}`;
 
 export const recordLink = (topic: string, place: Place) =>
   h('a', { href: href(['topics', topic, place.partition, place.offset]) }, placeOf(place));
 
 export const jobLink = ({ topic, group }: QueueName, id: string) =>
-  h('a', { class: 'anywhere', href: href(['queues', topic, group], { tab: 'job', id }) }, visible(id));
+  h('a', { class: id.length > UNBROKEN_ID ? 'anywhere' : 'nowrap', href: href(['queues', topic, group], { tab: 'job', id }) }, visible(id));
 
 export const valueColumn: Column<{ readonly record: LoadedRecord | undefined }> = {
   title: 'Value',

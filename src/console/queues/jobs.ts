@@ -35,7 +35,7 @@ export function DelayedJobs({ total, ...name }: QueueName & { readonly total: nu
   const columns: Column<Delayed>[] = [
     { title: 'Record', value: placeOf, cell: (row) => recordLink(topic, row) },
     { title: 'Id', value: ({ jobId }) => jobId, cell: ({ jobId }) => (jobId === undefined ? '–' : jobLink(name, jobId)) },
-    { title: 'Due', value: ({ dueAt }) => dueAt, cell: ({ dueAt }) => time(dueAt) },
+    { title: 'Due', value: ({ dueAt }) => dueAt, cell: ({ dueAt }) => h('span', { class: 'nowrap' }, time(dueAt)) },
     { title: 'Deliveries', value: ({ deliveries }) => deliveries, isNumber: true, isMinor: true },
     valueColumn,
     {

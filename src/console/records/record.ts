@@ -78,6 +78,7 @@ export function byteLengthOf(base64: string): number {
 
 const DEAD_LETTER = 'dead-letter.';
 
+export const isJobIdHeader = ({ key }: Header): boolean => key === 'flotilla-job-id';
 export const isDeadLetterHeader = ({ key }: Header): boolean => key.startsWith(DEAD_LETTER);
 
 /** The SDK never writes longer values, but any producer can write these headers. */

@@ -15,7 +15,7 @@ import { schemasOf } from '../schemas/registry.ts';
 import { decodersOf } from './decoders.ts';
 import { bodyOf, type Draft, type DraftFormat, finished, type PartDraft, partDraftOf, problemOf, produceCommand } from './draft.ts';
 import { PartFields } from './part-fields.ts';
-import { deadLetterOf, type Header, isDeadLetterHeader, type LoadedRecord, type PartName } from './record.ts';
+import { deadLetterOf, type Header, isDeadLetterHeader, isJobIdHeader, type LoadedRecord, type PartName } from './record.ts';
 
 const MAX_EDITED_HEADERS = 50;
 
@@ -37,7 +37,8 @@ function firstDraft({ topic, like }: SendProps): Draft {
     partition: '',
     key: partDraftOf(like.key, keySchema),
     value: partDraftOf(like.value, valueSchema),
-    headers,
+    // With the job's id, a queue would skip the copy as a duplicate.
+    headers: headers.map((header) => (isJobIdHeader(header) ? { ...header, key: 'flotilla-original-job-id' } : header)),
   };
 }
 

@@ -7,6 +7,7 @@ import { ifAnyAllowed, type Right } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { openDialog } from '../parts/dialog.ts';
+import { sentence } from '../parts/finding.ts';
 import { count, time } from '../parts/format.ts';
 import { Button, Card, Facts, Page } from '../parts/layout.ts';
 import { ChangeOwner, ifMayChangeOwners } from '../parts/owner.ts';
@@ -53,7 +54,7 @@ function details(schedule: WithRecord<Schedule>) {
     Owner: session().hasAuthorizer ? owner : undefined,
   };
   return [
-    problem && h(Notice, { tone: 'bad' }, problem),
+    problem && h(Notice, { tone: 'bad' }, sentence(problem)),
     h(Card, null, h(Facts, { facts })),
     record &&
       h(

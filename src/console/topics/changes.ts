@@ -126,7 +126,7 @@ export function DeleteTopic({ name }: NameProps) {
   const { partitions, waiting } = usePartitions(name);
   const [records, size] = [sum(partitions ?? [], recordsIn), sum(partitions ?? [], ({ sizeBytes }) => sizeBytes)];
   const what = `${plural(partitions?.length ?? 0, 'partition')} and up to ${plural(records, 'record')} (${bytes(size)})`;
-  const schemas = name === SCHEMAS_TOPIC ? LOSES_SCHEMAS : 'Its schemas are kept.';
+  const schemas = name === SCHEMAS_TOPIC ? LOSES_SCHEMAS : 'Its schedules are deleted too. Its schemas are kept.';
   const loses = partitions ? `This permanently deletes ${name}, with ${what}. ${schemas}${unknownNote(partitions)}` : waiting;
   const run = async () => {
     await api('DELETE', path`api/topics/${name}`);
