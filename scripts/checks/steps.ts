@@ -132,7 +132,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       commands: [
         // Only five brokers can form a ring, and lose two of their number.
         ...['ring --seconds 15', 'all --seconds 60'].map((faults) => `${JEPSEN} --brokers 5 --nemesis ${faults} --seed ${SEED}`),
-        ...['txn', 'process', 'connect', 'streams', 'queue'].map(
+        ...['txn', 'process', 'connect', 'streams', 'queue', 'jobs'].map(
           (workload) => `${JEPSEN} --workload ${workload} --nemesis all --seconds 70 --seed ${SEED}`,
         ),
       ],
@@ -216,7 +216,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/streams/main.ts --smoke',
         'node bench/sql/main.ts --smoke',
         'node bench/connect/health.ts --smoke',
-        'node bench/queues/main.ts --systems flotilla --jobs 2000 --waiting 2000 --rounds 1 --warm-up 0',
+        'node bench/queues/main.ts --systems flotilla --jobs 2000 --waiting 2000 --schedules 100 --every 1 --rounds 1 --warm-up 0',
       ],
       needs: [chromium, java, go, postgresql, redis, mosquitto, rabbitmq, mongodb, mysql, seaweedfs],
       reads: [...PLUGINS, 'bench/'],

@@ -43,7 +43,7 @@ test.each<[string, Partial<JobIdHistory>, string[]]>([
 const evenly = (length: number, everyMs: number, workMs: number, from = 0) =>
   Array.from({ length }, (_, id) => ({ id, begun: from + id * everyMs, ended: from + id * everyMs + workMs }));
 
-test.each<[string, Partial<LimitHistory>, string[]]>([
+test.each<[string, Partial<LimitHistory['capped']>, string[]]>([
   ['jobs right at both limits', {}, []],
   ['one job too many at a time', { deliveries: evenly(3, 100, 201) }, ['over-concurrency']],
   ['a rate that is a tenth too high', { deliveries: evenly(100, 90, 1) }, ['over-rate']],
@@ -52,8 +52,8 @@ test.each<[string, Partial<LimitHistory>, string[]]>([
   ['jobs that were on their way at a pause', { pauses: [{ from: 1_000, to: 1_550 }] }, []],
   ['a job in a pause', { pauses: [{ from: 1_000, to: 1_650 }] }, ['job-in-pause']],
 ])('limits: %s', (_, history, expected) => {
-  const clean = { deliveries: evenly(100, 100, 200), concurrency: 2, perSecond: 10, pauses: [], transitMs: 500 };
-  expect(kindsOf(checkLimits({ ...clean, ...history }))).toEqual(expected);
+  const group = { deliveries: evenly(100, 100, 200), concurrency: 2, perSecond: 10, pauses: [], ...history };
+  expect(kindsOf(checkLimits({ capped: group, paced: group, transitMs: 500 }))).toEqual(expected);
 });
 
 test.each<[string, number[], { sent?: number; readAt?: number }, string[]]>([

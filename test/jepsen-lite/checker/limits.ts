@@ -10,39 +10,34 @@ export interface Pause {
   readonly to: number;
 }
 
+/** Each limit has a group of its own, because the tighter of two would hide a fault of the other. */
 export interface LimitHistory {
-  readonly deliveries: readonly Delivery[];
-  readonly concurrency: number;
-  readonly perSecond: number;
-  readonly pauses: readonly Pause[];
+  readonly capped: { readonly deliveries: readonly Delivery[]; readonly concurrency: number; readonly pauses: readonly Pause[] };
+  readonly paced: { readonly deliveries: readonly Delivery[]; readonly perSecond: number };
   /** The longest time from the brokers' decision to the start of a handler. */
   readonly transitMs: number;
 }
 
-export function checkLimits(history: LimitHistory): Record<string, FoundAnomaly> {
-  const { deliveries, concurrency, pauses, transitMs } = history;
+export function checkLimits({ capped, paced, transitMs }: LimitHistory): Record<string, FoundAnomaly> {
   return anomaliesOf({
-    'over-concurrency': concurrencyAtStarts(deliveries)
-      .filter(({ running }) => running > concurrency)
-      .map(({ id, running }) => `${running} jobs ran when job ${id} had begun`),
-    'over-rate': overRate(history),
-    'job-in-pause': deliveries
-      .filter(({ begun }) => pauses.some(({ from, to }) => begun > from + transitMs && begun < to))
+    'over-concurrency': overConcurrency(capped.deliveries, capped.concurrency),
+    'over-rate': overRate(paced.deliveries, paced.perSecond, transitMs),
+    'job-in-pause': capped.deliveries
+      .filter(({ begun }) => capped.pauses.some(({ from, to }) => begun > from + transitMs && begun < to))
       .map(({ id }) => `job ${id} began while the group was paused`),
   });
 }
 
-/** For each delivery, the number that ran once it had begun. */
-export function concurrencyAtStarts(deliveries: readonly Delivery[]): { id: number; running: number }[] {
+export function overConcurrency(deliveries: readonly Delivery[], concurrency: number): string[] {
   let ends: number[] = [];
-  return inOrder(deliveries).map(({ id, begun, ended }) => {
+  return inOrder(deliveries).flatMap(({ id, begun, ended }) => {
     ends = [...ends, ended].filter((end) => end > begun);
-    return { id, running: ends.length };
+    return ends.length > concurrency ? `${ends.length} jobs ran when job ${id} had begun` : [];
   });
 }
 
 /** A leaky bucket, which checks the windows of all lengths at once. */
-function overRate({ deliveries, perSecond, transitMs }: LimitHistory): string[] {
+export function overRate(deliveries: readonly Delivery[], perSecond: number, transitMs: number): string[] {
   let allowedAt = Number.NEGATIVE_INFINITY;
   return inOrder(deliveries).flatMap(({ id, begun }) => {
     const aheadMs = allowedAt - begun;

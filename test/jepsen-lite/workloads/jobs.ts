@@ -1,13 +1,13 @@
 /**
- * The jobs workload sends each job twice with one id, and cancels or reschedules some. A free group keeps up with the jobs. A limited group
- * falls behind, so that its limits always bind. Schedules tick meanwhile.
+ * The jobs workload sends each job twice with one id, and cancels or reschedules some. A free group keeps up with the jobs. A capped group
+ * has a limit on concurrency, and a paced one on its rate. Both fall behind, so that their limits bind. Schedules tick meanwhile.
  */
 import { setTimeout } from 'node:timers/promises';
 import { messageOf } from '../../../src/base/errors.ts';
 import { type Client, connect, type Producer } from '../../../src/client/index.ts';
 import { checkJobIds } from '../checker/job-ids.ts';
 import { checkJobs } from '../checker/jobs.ts';
-import { checkLimits, concurrencyAtStarts, type Pause } from '../checker/limits.ts';
+import { checkLimits, overConcurrency, overRate, type Pause } from '../checker/limits.ts';
 import { monotonicMs } from './group-member.ts';
 import { leaderOf } from './leader.ts';
 import { MAX_DELAY_MS, PARTITIONS, QueueGroup } from './queue-group.ts';
@@ -19,8 +19,9 @@ import type { Findings, Workload, WorkloadContext } from './workload.ts';
 const WORKERS = 2;
 const SEND_EVERY_MS = 40;
 const CONCURRENCY = 2;
-const PER_SECOND = 10;
-const LIMITS = { 'share.max.concurrency': String(CONCURRENCY), 'share.max.records.per.second': String(PER_SECOND) };
+const PER_SECOND = 2;
+const CAP = { 'share.max.concurrency': String(CONCURRENCY) };
+const PACE = { 'share.max.records.per.second': String(PER_SECOND) };
 /** A leader may use a permit for about a second, and a worker starts no job whose lock has ended. */
 const TRANSIT_MS = 1_050 + LOCK_MS;
 /** Small segments make a restarted broker begin from a snapshot. The window is longer than any run and any jump of a clock. */
@@ -30,12 +31,13 @@ const CALL = { timeoutMs: 120_000 };
 
 export class JobsWorkload implements Workload {
   readonly topic = 'jepsen-jobs';
-  readonly group = 'jepsen-limited';
+  readonly group = 'jepsen-capped';
   readonly #client: Client;
   readonly #setting: WorkloadContext;
   readonly #finishSchedules: () => Promise<Findings>;
   readonly #free: QueueGroup;
-  readonly #limited: QueueGroup;
+  readonly #capped: QueueGroup;
+  readonly #paced: QueueGroup;
   readonly #stop = new AbortController();
   readonly #failures: string[] = [];
   readonly #sent = new Set<number>();
@@ -49,7 +51,8 @@ export class JobsWorkload implements Workload {
     this.#setting = setting;
     this.#finishSchedules = finishSchedules;
     this.#free = new QueueGroup(client, setting, { topic: this.topic, group: 'jepsen-free' });
-    this.#limited = new QueueGroup(client, setting, { topic: this.topic, group: this.group });
+    this.#capped = new QueueGroup(client, setting, { topic: this.topic, group: this.group });
+    this.#paced = new QueueGroup(client, setting, { topic: this.topic, group: 'jepsen-paced' });
   }
 
   static async start(setting: WorkloadContext): Promise<JobsWorkload> {
@@ -57,7 +60,7 @@ export class JobsWorkload implements Workload {
     const workload = new JobsWorkload(client, setting, await startSchedules(client));
     await client.admin.createTopic({ name: workload.topic, partitions: PARTITIONS, replicas: 3, configs: TOPIC_SETTINGS });
     workload.#track('the producers', workload.#produce());
-    await Promise.all([workload.#free.start(WORKERS), workload.#limited.start(WORKERS, LIMITS)]);
+    await Promise.all([workload.#free.start(WORKERS), workload.#capped.start(WORKERS, CAP), workload.#paced.start(WORKERS, PACE)]);
     workload.#track('a pause', workload.#pauseNowAndThen());
     return workload;
   }
@@ -68,44 +71,59 @@ export class JobsWorkload implements Workload {
 
   async finish(): Promise<Findings> {
     const throughput = await throughputRecovers(this.#setting.gaps);
+    const goingOn = [this.#capped.awaitDeliveries(1), this.#paced.awaitDeliveries(10 * PER_SECOND)];
     this.#stop.abort();
-    await Promise.all(this.#work);
-    await this.#limited.awaitDelivery('a limited group that does not go on');
-    const liftedAt = monotonicMs();
-    await this.#client.admin.queues.configure(this.group, { remove: Object.keys(LIMITS) }, CALL);
-    const [free, limited, ticks] = await Promise.all([this.#free.finish(), this.#limited.finish(), this.#finishSchedules()]);
+    await Promise.all([...goingOn, ...this.#work]);
+    const [free, capped, paced, ticks] = await Promise.all([
+      this.#free.finish(),
+      this.#liftAndFinish(this.#capped, CAP),
+      this.#liftAndFinish(this.#paced, PACE),
+      this.#finishSchedules(),
+    ]);
     await this.#client.close();
 
     const [cancelled, rescheduled, pauses] = [this.#cancelled, this.#rescheduled, this.#pauses];
     const sent = [...this.#sent].filter((id) => !cancelled.has(id));
-    const deliveries = limited.deliveries.filter(({ begun }) => begun < liftedAt);
-    const ofLimited = Object.entries(checkJobs({ ...limited, sent })).map(([name, found]) => [`limited-${name}`, found] as const);
+    const groups = Object.entries({ free, capped, paced });
+    const ofGroups = groups.flatMap(([name, group]) =>
+      Object.entries(checkJobs({ ...group, sent })).map(([kind, found]) => [`${name}-${kind}`, found] as const),
+    );
     const covered = Object.entries({
       cancellations: cancelled.size,
       'rescheduled jobs': rescheduled.size,
       pauses: pauses.length,
-      'deliveries under limits': deliveries.length,
-      'deliveries at the limit on concurrency': concurrencyAtStarts(deliveries).filter(({ running }) => running === CONCURRENCY).length,
+      'deliveries at the limit on concurrency': overConcurrency(capped.limited, CONCURRENCY - 1).length,
+      'deliveries beyond half the rate': overRate(paced.limited, PER_SECOND / 2, TRANSIT_MS).length,
     });
     const unproven = covered.filter(([, count]) => count === 0).map(([what]) => `the run proves too little: it had no ${what}`);
     return {
-      acknowledged: free.accepted + limited.accepted + ticks.acknowledged,
+      acknowledged: free.accepted + capped.accepted + paced.accepted + ticks.acknowledged,
       summary: [
         `${this.#sent.size} jobs sent twice, ${covered.map(([what, count]) => `${count} ${what}`).join(', ')}`,
-        `free group: ${free.summary}`,
-        `limited group: ${limited.summary}`,
+        ...groups.map(([name, { summary }]) => `${name} group: ${summary}`),
         ...ticks.summary,
         ...throughput.summary,
       ],
       anomalies: {
-        ...checkJobs({ ...free, sent }),
-        ...Object.fromEntries(ofLimited),
-        ...checkJobIds({ deliveries: [...free.deliveries, ...limited.deliveries], cancelled, rescheduled }),
-        ...checkLimits({ deliveries, concurrency: CONCURRENCY, perSecond: PER_SECOND, pauses, transitMs: TRANSIT_MS }),
+        ...Object.fromEntries(ofGroups),
+        ...checkJobIds({ deliveries: groups.flatMap(([, { deliveries }]) => deliveries), cancelled, rescheduled }),
+        ...checkLimits({
+          capped: { deliveries: capped.limited, concurrency: CONCURRENCY, pauses },
+          paced: { deliveries: paced.limited, perSecond: PER_SECOND },
+          transitMs: TRANSIT_MS,
+        }),
         ...ticks.anomalies,
       },
-      failures: [this.#failures, throughput.failures, free.failures, limited.failures, ticks.failures, unproven].flat(),
+      failures: [...this.#failures, ...[throughput, free, capped, paced, ticks].flatMap(({ failures }) => failures), ...unproven],
     };
+  }
+
+  /** Removes the limit, so that the group can drain. `limited` has the deliveries before that. */
+  async #liftAndFinish(group: QueueGroup, limit: Readonly<Record<string, string>>) {
+    const liftedAt = monotonicMs();
+    await this.#client.admin.queues.configure(group.name.group, { remove: Object.keys(limit) }, CALL);
+    const history = await group.finish(this.#sent.size * SEND_EVERY_MS);
+    return { ...history, limited: history.deliveries.filter(({ begun }) => begun < liftedAt) };
   }
 
   #track(what: string, work: Promise<void>): void {

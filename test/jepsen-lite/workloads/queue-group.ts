@@ -14,6 +14,8 @@ import type { WorkloadContext } from './workload.ts';
 
 export const PARTITIONS = 3;
 export const MAX_DELAY_MS = 10_000;
+/** No fault has begun yet, but all workers load their code at once. */
+const START_WITHIN_MS = 90_000;
 const SETTINGS = { 'share.record.lock.duration.ms': String(LOCK_MS), 'share.retry.backoff.ms': '100' };
 
 interface Worker {
@@ -26,9 +28,9 @@ interface Worker {
 }
 
 export class QueueGroup {
+  readonly name: QueueName;
   readonly #client: Client;
   readonly #setting: WorkloadContext;
-  readonly #name: QueueName;
   readonly #stop = new AbortController();
   readonly #failures: string[] = [];
   /** Only the last ones are running. */
@@ -39,28 +41,30 @@ export class QueueGroup {
   constructor(client: Client, setting: WorkloadContext, name: QueueName) {
     this.#client = client;
     this.#setting = setting;
-    this.#name = name;
+    this.name = name;
   }
 
   /** Resolves when a worker has got a job. */
   async start(workers: number, settings: Readonly<Record<string, string>> = {}): Promise<void> {
-    await this.#client.admin.queues.configure(this.#name.group, { set: { ...SETTINGS, ...settings } });
+    await this.#client.admin.queues.configure(this.name.group, { set: { ...SETTINGS, ...settings } });
     this.#replacing = this.#replaceWorkers(workers);
-    await this.awaitDelivery('a queue that does not begin');
+    await this.awaitDeliveries(1, START_WITHIN_MS);
   }
 
-  /** Waits for the next delivery. If none comes, the run fails with this text. */
-  async awaitDelivery(failure: string): Promise<void> {
+  /** Waits for this many further deliveries. If they do not come, the run fails. */
+  async awaitDeliveries(count: number, withinMs = RECOVER_WITHIN_MS): Promise<void> {
     const delivered = () => this.#workers.reduce((sum, { deliveries }) => sum + deliveries.size, 0);
-    const before = delivered();
-    this.#failures.push(...(await recovers(failure, () => (delivered() > before ? [] : ['no job was delivered']))));
+    const goal = delivered() + count;
+    const missing = () => (delivered() >= goal ? [] : [`${delivered()} of ${goal} deliveries`]);
+    this.#failures.push(...(await recovers(`${this.name.group} does not go on`, missing, withinMs)));
   }
 
-  /** Waits until the queue is drained, and ends the workers. Call it after the last send. */
-  async finish() {
+  /** Waits until the queue is drained, and ends the workers. Call it after the last send. `backlogMs` is further time for a backlog. */
+  async finish(backlogMs = 0) {
     this.#stop.abort();
     await this.#replacing;
-    const behind = await recovers('a queue that is not drained', () => this.#unfinished(), RECOVER_WITHIN_MS + MAX_DELAY_MS);
+    const withinMs = RECOVER_WITHIN_MS + MAX_DELAY_MS + backlogMs;
+    const behind = await recovers(`${this.name.group} is not drained`, () => this.#unfinished(), withinMs);
     for (const worker of this.#workers) this.#end(worker, 'SIGKILL');
     await Promise.all(this.#workers.map(({ ended }) => ended));
     const dead = await this.#dead();
@@ -75,7 +79,7 @@ export class QueueGroup {
     const ids = new Set<number>();
     for (let partition = 0; partition < PARTITIONS; partition++) {
       for (let fromOffset = 0, hasMore = true; hasMore; ) {
-        const letters = await this.#client.admin.queues.deadLetters(this.#name, { partition, fromOffset });
+        const letters = await this.#client.admin.queues.deadLetters(this.name, { partition, fromOffset });
         for (const { record } of letters) ids.add(jobOf(record?.value).id);
         [fromOffset, hasMore] = [(letters.at(-1)?.offset ?? 0) + 1, letters.length > 0];
       }
@@ -84,7 +88,7 @@ export class QueueGroup {
   }
 
   async #unfinished(): Promise<string[]> {
-    const { partitions } = await this.#client.admin.queues.describe(this.#name);
+    const { partitions } = await this.#client.admin.queues.describe(this.name);
     return partitions
       .filter(({ error, startOffset, endOffset }) => error !== undefined || startOffset !== endOffset)
       .map(({ partition, error, startOffset, endOffset }) => `partition ${partition}: ${error ?? `at ${startOffset} of ${endOffset}`}`);
@@ -108,7 +112,7 @@ export class QueueGroup {
   }
 
   #add(): void {
-    const args = [join(import.meta.dirname, 'queue-worker.ts'), this.#setting.bootstrap, this.#name.group, this.#name.topic];
+    const args = [join(import.meta.dirname, 'queue-worker.ts'), this.#setting.bootstrap, this.name.group, this.name.topic];
     // Turn off the tracing that is meant for brokers.
     const env = { ...process.env, NODE_OPTIONS: '', FLOTILLA_TRACE: '', JEPSEN_LOGIN: JSON.stringify(this.#setting.login ?? {}) };
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
