@@ -14,8 +14,7 @@ const WORKERS = 64;
 const RECORDS_PER_POLL = 10;
 /** The number of jobs that Node's producers send together. */
 const BULK = 1_000;
-/** At these rates, the default window would hold more ids than one partition takes. */
-const ID_WINDOW_MS = 60_000;
+const DATA = { text: 'x'.repeat(JOB_BYTES) };
 
 /** Sends that many jobs, and resolves with the seconds until the acknowledgements of all are confirmed. */
 export type RunJobs = (jobs: number) => Promise<number>;
@@ -28,9 +27,8 @@ export async function javaWorkers(bootstrap: string, opened: AsyncDisposableStac
 }
 
 export async function sdkWorkers(client: Client, opened: AsyncDisposableStack, hasIds: boolean): Promise<RunJobs> {
-  const [topic, value, timer] = ['sdk-jobs', JSON.stringify({ text: 'x'.repeat(JOB_BYTES) }), new JobTimer()];
+  const [topic, timer] = ['sdk-jobs', new JobTimer()];
   await makeTopic(client, topic, 1);
-  if (hasIds) await client.admin.alterTopicConfigs(topic, { set: { 'flotilla.job.id.window.ms': String(ID_WINDOW_MS) } });
   const producer = opened.use(client.producer());
   const queue = opened.use(client.queue(topic, { group: topic }));
   const decoder = new TextDecoder();
@@ -44,7 +42,11 @@ export async function sdkWorkers(client: Client, opened: AsyncDisposableStack, h
   );
   return (jobs) =>
     timer.time(jobs, (count) => {
-      for (let left = count; left > 0; left--) producer.enqueue(topic, hasIds ? { value, jobId: randomUUID() } : { value });
+      for (let left = count; left > 0; left--) {
+        // BullMQ encodes each job too.
+        const value = JSON.stringify(DATA);
+        producer.enqueue(topic, hasIds ? { value, jobId: randomUUID() } : { value });
+      }
       return producer.flush();
     });
 }
@@ -52,7 +54,8 @@ export async function sdkWorkers(client: Client, opened: AsyncDisposableStack, h
 /** BullMQ, on one Redis that syncs every write. It removes finished jobs and so forgets their ids, which is its fastest setting. */
 export async function bullWorkers(opened: AsyncDisposableStack, hasIds: boolean): Promise<RunJobs> {
   const connection = { host: '127.0.0.1', port: await freePorts(1) };
-  const synced = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'always'];
+  // Redis is spared snapshots and rewrites of its log, which would fork it during a round.
+  const synced = ['--save', '', '--appendonly', 'yes', '--appendfsync', 'always', '--auto-aof-rewrite-percentage', '0'];
   await opened
     .use(new ServerProcess())
     .start(['redis-server', '--bind', connection.host, '--port', `${connection.port}`, ...synced], /Ready to/);
@@ -60,7 +63,7 @@ export async function bullWorkers(opened: AsyncDisposableStack, hasIds: boolean)
   const queue = opened.adopt(new Queue('jobs', { connection }), (made) => made.close());
   const worker = opened.adopt(new Worker('jobs', async () => {}, { connection, concurrency: WORKERS }), (made) => made.close());
   worker.on('completed', () => timer.accepted());
-  const job = { name: 'job', data: { text: 'x'.repeat(JOB_BYTES) }, opts: { removeOnComplete: true } };
+  const job = { name: 'job', data: DATA, opts: { removeOnComplete: true } };
   const next = () => (hasIds ? { ...job, opts: { ...job.opts, jobId: randomUUID() } } : job);
   return (jobs) => timer.time(jobs, (count) => queue.addBulk(Array.from({ length: count }, next)));
 }
