@@ -84,8 +84,10 @@ export async function checkJobFeatures(client: Client, producer: Producer, level
     'a limit': () => queues.configure(group, { set: { 'share.max.concurrency': '1' } }),
   };
   for (const [what, use] of Object.entries(uses)) {
+    // A broker of the older release knows no such setting.
+    const code = what === 'a limit' ? /^(?:UNSUPPORTED_VERSION|INVALID_CONFIG)$/ : 'UNSUPPORTED_VERSION';
     if (level >= JOBS_LEVEL) await use();
-    else await assert.rejects(use, { code: 'UNSUPPORTED_VERSION' }, `${what} is not refused at level ${level}`);
+    else await assert.rejects(use, { code }, `${what} is not refused at level ${level}`);
   }
   if (level < JOBS_LEVEL) return;
   await using queue = client.queue(topic, { group });

@@ -367,8 +367,8 @@ export class QueueAdmin {
   /**
    * Pauses the group on all its topics. Once this has resolved, no further record is locked for a worker, also after a failover. Records
    * that were locked before may still be on their way, and workers finish them. Producers can go on sending. The group need not exist.
-   * @throws FlotillaError UNSUPPORTED_VERSION below feature level 14, or REQUEST_TIMED_OUT if a partition does not answer. The pause is
-   *   stored then, and holds on the others.
+   * @throws FlotillaError UNSUPPORTED_VERSION below feature level 14, INVALID_CONFIG from a broker of an earlier release, or
+   *   REQUEST_TIMED_OUT if a partition does not answer. The pause is stored then, and holds on the others.
    */
   async pause(group: string, options?: CallOptions): Promise<void> {
     await this.configure(group, { set: { [PAUSED]: 'true' } }, readCall(this.#cluster.observer, 'queues.pause', options, callReads));
