@@ -3,6 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { TestCluster } from 'flotilla/testing';
 import { describe, expect, test } from 'vitest';
 import { handlerBackoffAfter } from '../../src/broker/config/queue-settings.ts';
+import { MAX_ISOLATED_GROUPS } from '../../src/broker/operations/queues/isolation.ts';
 import { jobs, leaderOf, name, scenario, valuesOf, workerOf } from './worker-scenario.ts';
 
 const { group } = name;
@@ -187,6 +188,36 @@ scenario('a new group gets no aborted job, on later partitions either, and an ex
   await client.queue(jobs, { group: 'old', isolation: 'read_committed' }).receive();
   expect(warnings).toEqual([expect.stringContaining('flotilla queue config old share.isolation.level=read_committed')]);
 });
+
+scenario('a deleted group leaves only the settings that a user has made', async ({ cluster, client, worker }) => {
+  const { queues } = client.admin;
+  const choices = { plain: {}, chosen: { 'share.isolation.level': 'read_committed' }, ordered: { 'share.ordering': 'key' } };
+  for (const [own, set] of Object.entries(choices)) {
+    const queue = worker(own);
+    await queue.receive();
+    await queue.close();
+    await queues.configure(own, { set });
+    await queues.delete({ topic: 'jobs', group: own });
+  }
+  await delay(1_000);
+  const { groupConfigs } = (await cluster.world.machine(1).operations!).broker.metadata.image;
+  const left = Array.from(groupConfigs, ([own, settings]) => [own, Object.fromEntries(settings)]);
+  expect(Object.fromEntries(left)).toEqual({ chosen: choices.chosen, ordered: choices.ordered });
+});
+
+scenario(
+  'a new group works even if there is no room for its setting, and health says so',
+  async ({ cluster, client, send, worker }) => {
+    const { metadata } = (await cluster.world.machine(1).operations!).broker;
+    const settings = new Map([['share.ordering', 'key']]);
+    Object.assign(metadata.image, { groupConfigs: new Map(numbers(MAX_ISOLATED_GROUPS).map((own) => [own, settings])) });
+    await send('a');
+    expect(valuesOf(await worker().receive())).toEqual(['a']);
+    expect(metadata.image.groupConfigs.size).toBe(MAX_ISOLATED_GROUPS);
+    expect(await client.admin.flows.findings()).toMatchObject([{ kind: 'queue-not-isolated', severity: 'degraded' }]);
+  },
+  ONE_BROKER,
+);
 
 scenario(
   'an option without effect gets one warning that names ours',

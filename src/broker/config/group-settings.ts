@@ -89,6 +89,11 @@ export const groupSettingKeys: readonly GroupSettingKey[] = [
     ...choice('read_uncommitted', 'read_committed'),
     doc: 'Whether a queue delivers the records of open and aborted transactions. A group that the SDK creates gets read_committed.',
   },
+  {
+    key: 'share.isolation.level.automatic',
+    ...choice('false', 'true'),
+    doc: 'Whether share.isolation.level is deleted with the group. The broker sets it for a group that the SDK creates, and removes it when you set the level yourself.',
+  },
   ...limitKeys,
   {
     key: 'share.ordering',

@@ -10,7 +10,7 @@ import { quoted } from '../../../base/format-value.ts';
 import { OFFSETS_TOPIC } from '../../../base/internal-topics.ts';
 import { type Call, withCallTimeout } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
-import { keptTopicsAdvice } from './kept-topics.ts';
+import { queueAdvice } from './queue-advice.ts';
 import { FlowRights } from './rights.ts';
 
 const IDLE_MS = 300_000;
@@ -91,7 +91,7 @@ export class FlowOperations {
 
   async #survey(): Promise<Flows> {
     const flows = await this.#collected();
-    return { ...flows, advice: [...flows.advice, ...keptTopicsAdvice(this.#context, flows)] };
+    return { ...flows, advice: [...flows.advice, ...queueAdvice(this.#context, flows)] };
   }
 
   async #collected(): Promise<Flows> {

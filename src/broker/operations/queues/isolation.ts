@@ -1,30 +1,47 @@
-/** Stores the isolation of a new group as its setting, so that all partitions and all protocols agree on it. */
+/** Stores the isolation of a new group as its setting, so that all partitions and all protocols agree on it. It checks no rights. */
 import { FlotillaError } from '../../../base/errors.ts';
 import { MAX_CONFIGURED_GROUPS } from '../../../controller/group-configs.ts';
+import { JOBS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { ControllerContext } from '../decisions.ts';
 
 export const ISOLATION = 'share.isolation.level';
+export const ISOLATION_IS_AUTOMATIC = 'share.isolation.level.automatic';
 /** Workers need no right to change settings, so they must leave room for those who have it. */
-const MAX_GROUPS = MAX_CONFIGURED_GROUPS / 2;
+export const MAX_ISOLATED_GROUPS = MAX_CONFIGURED_GROUPS / 2;
 
-/** Keeps a value that the group has. It checks no rights. Errors: INVALID_REQUEST, those of Controller.operate. */
-export async function storeReadCommitted(
-  { broker: { metadata }, controller }: Pick<ControllerContext, 'broker' | 'controller'>,
+type Context = Pick<ControllerContext, 'broker' | 'controller'>;
+type Settings = Readonly<Record<string, string>>;
+
+/** Keeps a value that the group has. If there is no room, it stores nothing, and health says so. Errors: those of Controller.operate. */
+export function storeReadCommitted(context: Context, groupId: string, signal: AbortSignal): Promise<void> {
+  return changeSettings(context, groupId, signal, (before) => {
+    const { groupConfigs, featureLevel } = context.broker.metadata.image;
+    if (ISOLATION in before || (!groupConfigs.has(groupId) && groupConfigs.size >= MAX_ISOLATED_GROUPS)) return undefined;
+    // A controller of an earlier release would refuse the second key.
+    return { ...before, [ISOLATION]: 'read_committed', ...(featureLevel >= JOBS_LEVEL && { [ISOLATION_IS_AUTOMATIC]: 'true' }) };
+  });
+}
+
+/** Undoes {@link storeReadCommitted}. Errors: those of Controller.operate. */
+export function removeAutomaticIsolation(context: Context, groupId: string, signal: AbortSignal): Promise<void> {
+  return changeSettings(context, groupId, signal, ({ [ISOLATION]: _level, [ISOLATION_IS_AUTOMATIC]: isAutomatic, ...others }) =>
+    isAutomatic === 'true' ? others : undefined,
+  );
+}
+
+async function changeSettings(
+  { broker: { metadata }, controller }: Context,
   groupId: string,
   signal: AbortSignal,
+  changed: (before: Settings) => Settings | undefined,
 ): Promise<void> {
   for (;;) {
     const { groupConfigs, index } = metadata.image;
-    const settings = groupConfigs.get(groupId);
-    if (settings?.has(ISOLATION)) return;
-    if (settings === undefined && groupConfigs.size >= MAX_GROUPS) {
-      const advice = `Remove the settings of groups that you do not use, or set ${ISOLATION} of this group yourself.`;
-      throw new FlotillaError('INVALID_REQUEST', `Group ${groupId} cannot be created while ${MAX_GROUPS} groups have settings. ${advice}`);
-    }
-    const before = Object.fromEntries(settings ?? []);
-    const change = { type: 'setGroupConfigs', groupId, before, configs: { ...before, [ISOLATION]: 'read_committed' } } as const;
+    const before = Object.fromEntries(groupConfigs.get(groupId) ?? []);
+    const configs = changed(before);
+    if (configs === undefined) return;
     try {
-      const decision = await controller.operate(change, { validateOnly: false }, signal);
+      const decision = await controller.operate({ type: 'setGroupConfigs', groupId, before, configs }, { validateOnly: false }, signal);
       await metadata.reached(decision.index, signal);
       return;
     } catch (error) {

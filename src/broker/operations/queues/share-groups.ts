@@ -14,10 +14,11 @@ import type { Coverage } from '../../coordinators/host.ts';
 import type { GroupCoordinators } from '../../groups/coordinators.ts';
 import { type Call, withCallTimeout } from '../call.ts';
 import type { ControllerContext } from '../decisions.ts';
+import { failureOf } from '../failures.ts';
 import { checkedSubscription, checkNamedGroup, MAX_NAME_LENGTH } from '../group-input.ts';
 import { type CommandContext, type CommandResult, type QueueCommand, runAtLeaders } from './commands.ts';
 import { MAX_HOLDER_LENGTH } from './deliveries.ts';
-import { ISOLATION, storeReadCommitted } from './isolation.ts';
+import { ISOLATION, removeAutomaticIsolation, storeReadCommitted } from './isolation.ts';
 import { checkQueuesLevel } from './level.ts';
 
 export type { AssignedTopic, ShareGroup, ShareMember };
@@ -26,6 +27,8 @@ type Context = CommandContext & Pick<ControllerContext, 'controller'>;
 
 /** The epoch with which a member leaves. */
 export const LEAVES = -1;
+/** A deletion waits this long for the controller. After that it leaves the group's setting behind. */
+const CLEAN_UP_MS = 3_000;
 
 export interface DescribedShareGroup {
   readonly group: ShareGroup;
@@ -49,6 +52,8 @@ const rights: Readonly<Record<QueueCommand['type'], readonly [Action, Action]>> 
 export class ShareGroupOperations {
   readonly #context: Context;
   readonly #coordinators: GroupCoordinators;
+  /** By group id. A new group waits for these, because they would take its isolation. They do not reject. */
+  readonly #deletions = new Map<string, Promise<unknown>>();
 
   constructor(context: Context, coordinators: GroupCoordinators) {
     this.#context = context;
@@ -143,7 +148,7 @@ export class ShareGroupOperations {
     if (type === 'delete') checkEmpty(group);
     const results = await runAtLeaders(this.#context, command, call);
     if (type === 'delete' && command.partitions.length === 0 && results.every(({ error }) => error === undefined))
-      await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, [topic], isNative));
+      await this.#forget(groupId, [topic], isNative, call);
     return { group, results: shown(results) };
   }
 
@@ -161,12 +166,30 @@ export class ShareGroupOperations {
       const results = await runAtLeaders(this.#context, { type: 'delete', groupId, topic, partitions: [], limit: 0 }, call);
       for (const { error } of results) if (error !== undefined) throw error;
     }
-    await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, group.topics, true));
+    await this.#forget(groupId, group.topics, true, call);
     return true;
+  }
+
+  async #forget(groupId: string, topics: readonly string[], removesGroup: boolean, call: Call): Promise<void> {
+    const { broker } = this.#context;
+    while (this.#deletions.has(groupId)) await this.#deletions.get(groupId);
+    const done = Promise.withResolvers<void>();
+    this.#deletions.set(groupId, done.promise);
+    try {
+      const isGone = await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, topics, removesGroup));
+      if (!isGone) return;
+      await withCallTimeout(broker, { ...call, timeoutMs: CLEAN_UP_MS }, `deleting group ${groupId}`, ({ signal }) =>
+        removeAutomaticIsolation(this.#context, groupId, signal),
+      ).catch((error: unknown) => failureOf(broker, error));
+    } finally {
+      this.#deletions.delete(groupId);
+      done.resolve();
+    }
   }
 
   async #isolateIfNew(groupId: string, call: Call): Promise<void> {
     const { broker } = this.#context;
+    while (this.#deletions.has(groupId)) await this.#deletions.get(groupId);
     if (broker.metadata.image.groupConfigs.get(groupId)?.has(ISOLATION)) return;
     const exists = await this.#atCoordinator(groupId, call, (coordinator) =>
       coordinator.read(({ shareGroups, groups }) => shareGroups?.has(groupId) || groups.has(groupId)),

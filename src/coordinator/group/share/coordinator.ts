@@ -139,19 +139,19 @@ export class ShareCoordinator {
   }
 
   /**
-   * Call it once the group's positions on these topics are removed. With `removesGroup`, the group goes with its last topic. Errors:
-   * NON_EMPTY_GROUP.
+   * Call it once the group's positions on these topics are removed. With `removesGroup`, the group goes with its last topic. Resolves
+   * with whether it went. Errors: NON_EMPTY_GROUP.
    */
-  async forget(groupId: string, removed: readonly string[], removesGroup: boolean): Promise<void> {
-    await this.#options.run((image) => {
+  async forget(groupId: string, removed: readonly string[], removesGroup: boolean): Promise<boolean> {
+    return this.#options.run((image) => {
       const group = image.shareGroups?.get(groupId);
-      if (group === undefined) return { records: [], response: undefined };
+      if (group === undefined) return { records: [], response: false };
       checkEmpty(group);
       const topics = this.#topicsWith(group, []).filter((topic) => !removed.includes(topic));
       const isGone = removesGroup && topics.length === 0;
       return {
         records: [isGone ? { type: 'shareGroupRemoved', groupId } : { type: 'shareGroup', groupId, epoch: group.epoch, topics }],
-        response: undefined,
+        response: isGone,
       };
     });
   }

@@ -1,15 +1,36 @@
-/** A topic that keeps its unfinished jobs and has no queue keeps all its records, and no component would report that. */
+/** The findings about queues that belong to no group, and follow from the metadata. */
 import type { FindingItem, Flows } from '../../../base/flows.ts';
 import { many } from '../../../base/format-value.ts';
 import { effectiveTopicConfig } from '../../config/dynamic-config.ts';
 import type { BrokerContext } from '../context.ts';
+import { ISOLATION, MAX_ISOLATED_GROUPS } from '../queues/isolation.ts';
 
 const KEY = 'retention.keep.unfinished';
 
-export function keptTopicsAdvice(
-  { config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>,
-  { components, unknown }: Flows,
-): FindingItem[] {
+type Context = Pick<BrokerContext, 'config' | 'metadata'>;
+
+export function queueAdvice(context: Context, flows: Flows): FindingItem[] {
+  return [...fullSettings(context), ...keptTopics(context, flows)];
+}
+
+function fullSettings({ metadata }: Context): FindingItem[] {
+  const count = metadata.image.groupConfigs.size;
+  if (count < MAX_ISOLATED_GROUPS) return [];
+  return [
+    {
+      component: { type: 'queue', name: '' },
+      kind: 'queue-not-isolated',
+      severity: 'degraded',
+      count,
+      summary: 'may get the jobs of aborted transactions, if its group is new',
+      cause: `${many(count, 'group')} have settings, so new groups of queues do not get ${ISOLATION}=read_committed.`,
+      remedy: `Delete the queues and the groups' settings that you do not use. Set ${ISOLATION} of the groups that were created meanwhile.`,
+    },
+  ];
+}
+
+/** A topic that keeps its unfinished jobs and has no queue keeps all its records. */
+function keptTopics({ config, metadata }: Context, { components, unknown }: Flows): FindingItem[] {
   if (unknown.some(({ component }) => component.type === 'queue')) return [];
   const defaults = config.topicDefaults;
   const queued = new Set(components.flatMap(({ type, reads }) => (type === 'queue' ? reads : [])));
