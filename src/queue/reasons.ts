@@ -7,7 +7,6 @@
  */
 import { assert, must } from '../base/assert.ts';
 import type { ByteReader, ByteWriter } from '../rsm/codec.ts';
-import { groupSection, sorted } from './snapshot-section.ts';
 
 /** Once the different texts take this many bytes, new ones are cut to the short length. */
 export const FULL_TEXT_BYTES = 1 << 20;
@@ -62,7 +61,7 @@ export class Reasons {
     const numbers = new Map<SharedText, number>();
     let previous = 0;
     w.varint(this.size);
-    for (const [offset, shared] of sorted(this.#byOffset)) {
+    for (const [offset, shared] of [...this.#byOffset].sort(([a], [b]) => a - b)) {
       w.varint(offset - previous).varint(numbers.get(shared) ?? numbers.size);
       previous = offset;
       if (numbers.has(shared)) continue;
@@ -99,16 +98,3 @@ function shortened(text: string): string {
   const { read, written } = encoder.encodeInto(text, scratch);
   return read === text.length ? text : decoder.decode(scratch.subarray(0, written)) + ELLIPSIS;
 }
-
-export const reasonsSection = groupSection({
-  number: 1,
-  isEmpty: ({ openReasons, deadReasons }) => openReasons.size + deadReasons.size === 0,
-  write(w, { openReasons, deadReasons }) {
-    openReasons.write(w);
-    deadReasons.write(w);
-  },
-  read(r, { openReasons, deadReasons }) {
-    openReasons.read(r);
-    deadReasons.read(r);
-  },
-});

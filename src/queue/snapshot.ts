@@ -23,14 +23,27 @@ import { idsSection } from './ids/section.ts';
 import type { Losses, Tally } from './losses.ts';
 import { PartitionQueues } from './partition-queues.ts';
 import { NEVER, QueueState } from './queue-state.ts';
-import { reasonsSection } from './reasons.ts';
 import type { RecordTable } from './record-table.ts';
 import { schedulesSection } from './schedules/snapshot.ts';
-import { type SnapshotSection, sorted } from './snapshot-section.ts';
+import { groupSection, type SnapshotSection, sorted } from './snapshot-section.ts';
 
 const VERSION = 3;
 const WITH_LOSSES = 4;
 const WITH_SECTIONS = 5;
+
+/** reasons.ts specifies it. */
+const reasonsSection = groupSection({
+  number: 1,
+  isEmpty: ({ openReasons, deadReasons }) => openReasons.size + deadReasons.size === 0,
+  write(w, { openReasons, deadReasons }) {
+    openReasons.write(w);
+    deadReasons.write(w);
+  },
+  read(r, { openReasons, deadReasons }) {
+    openReasons.read(r);
+    deadReasons.read(r);
+  },
+});
 
 /** In the order of their numbers. */
 const SECTIONS: readonly SnapshotSection[] = [reasonsSection, idsSection, ...fenceSections, schedulesSection];

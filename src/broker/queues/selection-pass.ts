@@ -76,7 +76,7 @@ export class SelectionPass {
     this.#allowance = queue.gate.allowance;
   }
 
-  /** Returns the offset that must be loaded before the next pass, `commit` or `ids` if it must wait for one or for their check, or `done`. */
+  /** Returns the offset to load before the next pass, `commit` or `ids` if it must wait for one or for their check, or `done`. */
   run(): number | 'ids' | 'commit' | 'done' {
     const from = this.#queue.uncommitted.nextOffset;
     const stop = this.#passDue() ?? this.#passUnread();

@@ -160,8 +160,8 @@ export class Receiver implements Source {
   }
 
   /**
-   * A topic may wait long for its turn, but needs its positions at once. Otherwise `from: 'end'` would skip the jobs that are sent meanwhile,
-   * and neither health nor retention would know of them.
+   * A topic may wait long for its turn, but needs its positions at once. Otherwise `from: 'end'` would skip the jobs that are sent
+   * meanwhile, and neither health nor retention would know of them.
    */
   #partitionsToName(route: Route, maxRecords: number): number[] {
     if (maxRecords === 0 && (route.hasBegun || !this.#settings.hasRivals || !this.#owner.hasJoined())) return [];

@@ -13,6 +13,7 @@ import {
 import { brokerKeys } from '../../../src/broker/config/keys.ts';
 import type { ConfigKey } from '../../../src/broker/config/value.ts';
 import { applyRecords, emptyImage } from '../../../src/metadata/apply.ts';
+import { JOBS_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import type { BrokerRegistration, MetadataImage, TopicImage } from '../../../src/metadata/image.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
 
@@ -66,7 +67,7 @@ describe('changing a setting while brokers run', () => {
     // Some settings are only valid together with another one.
     const companion: Values = row.key === 'broker.session.timeout.ms' ? { 'broker.heartbeat.interval.ms': '50' } : {};
     const after = configsOf({ ...set, ...companion });
-    validateDynamicConfig(file, imageOf(before), { ...set, ...companion }, after);
+    validateDynamicConfig(file, { ...imageOf(before), featureLevel: JOBS_LEVEL }, { ...set, ...companion }, after);
     const { config, ignored } = effectiveConfig(file, after);
     expect(ignored).toEqual([]);
     const { settings: _now, ...now } = config;

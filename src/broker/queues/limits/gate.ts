@@ -1,15 +1,39 @@
 /** Applies a group's limits to its queue on one partition. Under a limit, each new lock needs a permit of the group's coordinator. */
 import { assert } from '../../../base/assert.ts';
+import type { Clock } from '../../../base/environment.ts';
 import type { QueueState } from '../../../queue/queue-state.ts';
-import type { QueueContext } from '../context.ts';
-import type { PermitClient } from './permit-client.ts';
+import type { QueueSettings } from '../../config/queue-settings.ts';
+import type { Partition } from '../../partition/partition.ts';
+import type { ChangeWriter } from '../change-writer.ts';
 import { type LockReport, PERMIT_MS, type Turn } from './protocol.ts';
 
 /** A queue counts as limited for this long after a worker got no record because of a limit. */
 const LIMITED_MS = 15_000;
 
+/** A PermitClient, as its gates use it. */
+export interface GateClient {
+  readonly problem: string;
+  withPermits<T>(gates: readonly Gate[], maxRecords: number, select: () => Promise<T>): Promise<T>;
+  awaitTurn(gate: Gate): void;
+  reportSoon(): void;
+}
+
+/** The parts of a QueueContext that the limits use. */
+interface GateContext {
+  readonly environment: Clock;
+  readonly partition: Partition;
+  readonly writer: ChangeWriter;
+  readonly settingsOf: (groupId: string) => QueueSettings;
+  readonly permitClients: {
+    readonly options: { readonly metadataVersion: () => number };
+    join(gate: Gate): GateClient;
+    leave(gate: Gate): void;
+    reportOf(partition: Partition, locks: number, wanted: number): LockReport;
+  };
+}
+
 export interface GatedQueue {
-  readonly context: QueueContext;
+  readonly context: GateContext;
   readonly groupId: string;
   readonly state: QueueState;
   /** About how many records could be taken without the limits. It need not count beyond `limit`. */
@@ -22,7 +46,7 @@ export class Gate {
   readonly queue: GatedQueue;
   /** The locks that the coordinator takes this partition to have. Infinity if that is unknown. */
   reportedLocks = 0;
-  #client: PermitClient | undefined;
+  #client: GateClient | undefined;
   /** Only the permits that answer this report are valid. */
   #lastReport: LockReport | undefined;
   #permits = 0;
@@ -56,7 +80,7 @@ export class Gate {
   }
 
   /** Use it only in the mode `permits`. */
-  get client(): PermitClient {
+  get client(): GateClient {
     this.#client ??= this.queue.context.permitClients.join(this);
     return this.#client;
   }

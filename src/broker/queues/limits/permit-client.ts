@@ -9,7 +9,7 @@ import { pause } from '../../../base/pause.ts';
 import { partitionKey } from '../../../coordinator/group/state/partition-key.ts';
 import type { Partition } from '../../partition/partition.ts';
 import { within } from '../../time/deadline.ts';
-import type { Gate } from './gate.ts';
+import type { Gate, GateClient } from './gate.ts';
 import { type LimitPeer, PERMIT_MS, PROBLEM_AFTER_MS, type Sender, TURN_WAIT_MS } from './protocol.ts';
 
 const RETRY_MS = 100;
@@ -40,7 +40,7 @@ export function keyOf({ topicId, partition }: Partition): string {
   return partitionKey(topicId, partition);
 }
 
-export class PermitClient {
+export class PermitClient implements GateClient {
   readonly gates = new Set<Gate>();
   readonly #options: PermitClientOptions;
   readonly #groupId: string;

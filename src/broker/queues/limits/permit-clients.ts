@@ -22,9 +22,10 @@ export class PermitClients {
   }
 
   leave(gate: Gate): void {
-    const { client, queue } = gate;
-    if (!client.gates.delete(gate) || client.gates.size > 0) return;
-    this.#clients.delete(queue.groupId);
+    const { groupId } = gate.queue;
+    const client = this.#clients.get(groupId);
+    if (!client?.gates.delete(gate) || client.gates.size > 0) return;
+    this.#clients.delete(groupId);
     client.close();
   }
 
