@@ -10,21 +10,11 @@ import { LIMITS } from '../operations/held-time.ts';
 import { MAX_TOPICS, OTHER_TOPICS, type TopicTotals } from '../partition/topic-totals.ts';
 import { findingCounts, findingTotals, MAX_FINDINGS } from './findings.ts';
 import { MAX_GROUPS } from './groups.ts';
+import type { Metric, Sample } from './metric.ts';
 import type { Observation, ObservedComponents } from './observation.ts';
-import { recordsOfQueues } from './queues.ts';
+import { queueMetrics } from './queues.ts';
 
-export interface Sample {
-  readonly labels: Readonly<Record<string, string>>;
-  readonly value: number | LatencyHistogram;
-}
-
-export interface Metric {
-  readonly name: string;
-  readonly type: 'counter' | 'gauge' | 'histogram';
-  readonly help: string;
-  readonly labels: readonly string[];
-  readonly read: (now: Observation) => readonly Sample[];
-}
+export type { Metric, Sample };
 
 type Read = (now: Observation) => readonly Sample[];
 
@@ -458,31 +448,7 @@ export const metrics: readonly Metric[] = [
     labels: ['group'],
     read: byGroup(({ lag }) => lag),
   },
-  {
-    name: 'flotilla_queue_records',
-    type: 'gauge',
-    help: `Records of a queue in the partitions that this broker leads, by state: \`waiting\`, \`delayed\`, \`in_work\` or \`dead\`. A delayed record counts as waiting until a worker's request has passed it. Reported for the first ${MAX_GROUPS} queues by name.`,
-    labels: ['topic', 'group', 'state'],
-    read: ({ components }) =>
-      recordsOfQueues(components?.queues.queues() ?? []).flatMap(({ topic, group, counts }) =>
-        Object.entries(counts).map(([state, value]) => ({ labels: { topic, group, state }, value })),
-      ),
-  },
-  {
-    name: 'flotilla_queue_events_total',
-    type: 'counter',
-    help: 'What happened to records in the queues that this broker leads: `delivered`, `accepted`, `released` (for a retry), `timed_out` (a lock expired), `died`, `duplicate` (of a job with its id) or `cancelled`.',
-    labels: ['event'],
-    read: ({ components }) =>
-      Object.entries(components?.queues.context.counts ?? {}).map(([event, value]) => ({ labels: { event }, value })),
-  },
-  {
-    name: 'flotilla_schedule_ticks_total',
-    type: 'counter',
-    help: 'Ticks of the schedules that this broker runs: `sent`, or `skipped` because they were missed.',
-    labels: ['outcome'],
-    read: ({ components }) => Object.entries(components?.ticks ?? {}).map(([outcome, value]) => ({ labels: { outcome }, value })),
-  },
+  ...queueMetrics,
 
   {
     name: 'flotilla_transactional_ids',

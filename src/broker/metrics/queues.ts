@@ -1,8 +1,9 @@
-/** The records of the queues that this broker leads, by state. */
+/** The metrics of the queues and schedules that this broker leads. */
 import type { Queue } from '../queues/queue.ts';
 import { MAX_GROUPS } from './groups.ts';
+import type { Metric } from './metric.ts';
 
-export interface QueueRecords {
+interface QueueRecords {
   readonly group: string;
   readonly topic: string;
   /** Unread records count as waiting, even if they are delayed. */
@@ -10,7 +11,7 @@ export interface QueueRecords {
 }
 
 /** Sums the partitions of each queue. Only the first {@link MAX_GROUPS} queues by name are reported. */
-export function recordsOfQueues(queues: Iterable<Queue>): QueueRecords[] {
+function recordsOfQueues(queues: Iterable<Queue>): QueueRecords[] {
   const byName = Map.groupBy(queues, ({ groupId, context }) => `${context.partition.topic} ${groupId}`);
   const reported = [...byName].sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, MAX_GROUPS);
   return reported.map(([, partitions]) => {
@@ -27,3 +28,31 @@ export function recordsOfQueues(queues: Iterable<Queue>): QueueRecords[] {
     return { group: groupId, topic: context.partition.topic, counts };
   });
 }
+
+export const queueMetrics: readonly Metric[] = [
+  {
+    name: 'flotilla_queue_records',
+    type: 'gauge',
+    help: `Records of a queue in the partitions that this broker leads, by state: \`waiting\`, \`delayed\`, \`in_work\` or \`dead\`. A delayed record counts as waiting until a worker's request has passed it. Reported for the first ${MAX_GROUPS} queues by name.`,
+    labels: ['topic', 'group', 'state'],
+    read: ({ components }) =>
+      recordsOfQueues(components?.queues.queues() ?? []).flatMap(({ topic, group, counts }) =>
+        Object.entries(counts).map(([state, value]) => ({ labels: { topic, group, state }, value })),
+      ),
+  },
+  {
+    name: 'flotilla_queue_events_total',
+    type: 'counter',
+    help: 'What happened to records in the queues that this broker leads: `delivered`, `accepted`, `released` (for a retry), `timed_out` (a lock expired), `died`, `duplicate` (of a job with its id) or `cancelled`.',
+    labels: ['event'],
+    read: ({ components }) =>
+      Object.entries(components?.queues.context.counts ?? {}).map(([event, value]) => ({ labels: { event }, value })),
+  },
+  {
+    name: 'flotilla_schedule_ticks_total',
+    type: 'counter',
+    help: 'Ticks of the schedules that this broker runs: `sent`, or `skipped` because they were missed.',
+    labels: ['outcome'],
+    read: ({ components }) => Object.entries(components?.ticks ?? {}).map(([outcome, value]) => ({ labels: { outcome }, value })),
+  },
+];

@@ -17,7 +17,7 @@ const INVALID = 'throws InvalidRequestException';
 const OBJECT = 'an object';
 const ABSENT = 'absent';
 
-const OWN_TOPIC_KEYS = ['flotilla.schema.validation', 'retention.topic.bytes', 'retention.keep.unfinished'];
+const OWN_TOPIC_KEYS = ['flotilla.schema.validation', 'retention.topic.bytes', 'retention.keep.unfinished', 'flotilla.job.id.*'];
 const NEWER_TOPIC_KEYS = ['errors.deadletterqueue.group.enable', 'remote.copy.lag.*', 'max.decompressed.message.bytes'];
 const KAFKA_FEATURES = ['metadata', 'kraft', 'streams', 'eligible.leader.replicas'];
 
