@@ -1,7 +1,7 @@
 /**
  * The binary encoding of a complete image. It is used by the StateStore, and for followers that are further behind than the log reaches.
  *
- *   u8 format (8, or 7 below feature level 13, 6 below 10, 5 below 9, 4 below 8, 3 below 5, 2 below 3, 1 below 2)
+ *   u8 format (9, or 8 below feature level 14, 7 below 13, 6 below 10, 5 below 9, 4 below 8, 3 below 5, 2 below 3, 1 below 2)
  *   varint index, u8 formed, [uuid clusterId], varint featureLevel, varint nextReplicaId, varint nextProducerId
  *   varint brokers, for each by id:
  *     the body of a registerBroker record, u8 fenced
@@ -33,6 +33,7 @@ import { must } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import { ByteReader, ByteWriter, MalformedRecordError } from '../rsm/codec.ts';
 import {
+  JOBS_LEVEL,
   KAFKA_PARITY_LEVEL,
   MACHINES_LEVEL,
   MOVING_REPLICAS_LEVEL,
@@ -58,6 +59,7 @@ import { asCreated } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
 import {
   readBrokerState,
+  readFeatureLevel,
   readOptional,
   readRecovery,
   readRegistrationInfo,
@@ -84,6 +86,8 @@ const KAFKA_PARITY_FORMAT = 6;
 const WORKERS_FORMAT = 7;
 /** The same layout again, with more kinds of security records. */
 const TEAMS_FORMAT = 8;
+/** The same layout again. It keeps out the earlier releases, which do not check the feature level. */
+const JOBS_FORMAT = 9;
 
 function formatOf(featureLevel: number): number {
   // Brokers of an earlier release cannot read later formats, and such brokers may exist until the feature level is raised.
@@ -93,7 +97,8 @@ function formatOf(featureLevel: number): number {
   if (featureLevel < MACHINES_LEVEL) return SECURITY_FORMAT;
   if (featureLevel < KAFKA_PARITY_LEVEL) return MACHINES_FORMAT;
   if (featureLevel < WORKERS_LEVEL) return KAFKA_PARITY_FORMAT;
-  return featureLevel < TEAMS_LEVEL ? WORKERS_FORMAT : TEAMS_FORMAT;
+  if (featureLevel < TEAMS_LEVEL) return WORKERS_FORMAT;
+  return featureLevel < JOBS_LEVEL ? TEAMS_FORMAT : JOBS_FORMAT;
 }
 
 export function encodeImage(image: MetadataImage): Uint8Array {
@@ -121,11 +126,11 @@ export function encodeImage(image: MetadataImage): Uint8Array {
 export function decodeImage(bytes: Uint8Array): MetadataImage {
   const r = new ByteReader(bytes);
   const format = r.u8();
-  if (format < FIRST_FORMAT || format > TEAMS_FORMAT)
+  if (format < FIRST_FORMAT || format > JOBS_FORMAT)
     throw new MalformedRecordError(`Metadata checkpoint format ${format} is newer than this broker supports. Upgrade the broker.`);
   const index = r.varint();
   const clusterId = r.u8() === 0 ? undefined : (r.uuid() as ClusterId);
-  const featureLevel = r.varint();
+  const featureLevel = readFeatureLevel(r);
   const nextReplicaId = r.varint();
   const nextProducerId = r.varint();
   const brokers = new Map<BrokerId, BrokerRegistration>();

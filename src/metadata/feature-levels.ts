@@ -35,8 +35,8 @@ export const QUEUES_LEVEL = 12;
  */
 export const TEAMS_LEVEL = 13;
 /**
- * From this level on, queues have job ids, schedules and limits, and keep each record's last error. Adds the queue changes from 16 on and
- * partition state 5.
+ * From this level on, queues have job ids, schedules and limits, and keep each record's last error. Adds the queue changes from 16 on,
+ * partition state 5, version 1 of record 1, and image format 9.
  */
 export const JOBS_LEVEL = 14;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */

@@ -1,8 +1,9 @@
 /**
- * The records of the metadata log and their encoding. See src/rsm/codec.ts for framing, integers and strings. All records are version 0.
+ * The records of the metadata log and their encoding. See src/rsm/codec.ts for framing, integers and strings. Records are version 0.
  *
  *   type  record               body
- *    1    featureLevel         varint level. This is the first record of a metadata log.
+ *    1    featureLevel         varint level. This is the first record of a metadata log. From level 14 it is version 1, with the same
+ *                              body. That keeps out the earlier releases, which do not check the level.
  *    2    clusterFormed        uuid clusterId, varint nextReplicaId (above the ids of the metadata quorum's voters)
  *    3    registerBroker       varint brokerId, uuid directoryId, varint incarnation, u8 hasRack, [string rack], strings listeners,
  *                              string peerAddress. A newly registered broker is not fenced.
@@ -67,6 +68,7 @@ import {
   type RecordCodec,
   recordCodec,
 } from '../rsm/codec.ts';
+import { FEATURE_LEVEL, JOBS_LEVEL } from './feature-levels.ts';
 import { type GroupConfigsRecord, groupConfigsBodies } from './group-configs.ts';
 import {
   type BrokerRegistrationInfo,
@@ -213,7 +215,7 @@ const bodies: BodyCodecs<MetadataRecord> = {
   featureLevel: {
     number: 1,
     write: (w, r) => w.varint(r.level),
-    read: (r) => ({ type: 'featureLevel', level: r.varint() }),
+    read: (r) => ({ type: 'featureLevel', level: readFeatureLevel(r) }),
   },
   clusterFormed: {
     number: 2,
@@ -397,9 +399,22 @@ const bodies: BodyCodecs<MetadataRecord> = {
   },
 };
 
-const VERSION = 0;
+const version0 = recordCodec(bodies, 0);
+const version1 = recordCodec(bodies, 1);
 
-export const metadataCodec: RecordCodec<MetadataRecord> = recordCodec(bodies, VERSION);
+export const metadataCodec: RecordCodec<MetadataRecord> = {
+  encode: (record) => (record.type === 'featureLevel' && record.level >= JOBS_LEVEL ? version1 : version0).encode(record),
+  decode: (raw) => (raw.type === bodies.featureLevel.number && raw.version === 1 ? version1 : version0).decode(raw),
+};
+
+/** Throws for a later level. A broker that served at it would ignore what that level adds. */
+export function readFeatureLevel(reader: ByteReader): number {
+  const level = reader.varint();
+  if (level <= FEATURE_LEVEL) return level;
+  throw new MalformedRecordError(
+    `The cluster is at feature level ${level}, and this release supports ${FEATURE_LEVEL}. Upgrade this broker.`,
+  );
+}
 
 export function writeOptional(writer: ByteWriter, text: string | undefined): void {
   writer.u8(text === undefined ? 0 : 1);

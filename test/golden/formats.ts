@@ -56,6 +56,7 @@ import {
   snapshotMessages,
   transactionalProducers,
 } from './examples.ts';
+import { featureLevelFormats } from './feature-level.ts';
 import { jobIdFormats } from './job-ids.ts';
 import { NUMBERED_FRAMES } from './numbered-frames.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
@@ -181,6 +182,7 @@ export const formats: readonly Format[] = [
   ...offsetsLogFormats,
   ...workersFormats,
   ...teamsFormats,
+  ...featureLevelFormats,
   ...queueFormats,
   ...jobIdFormats,
   ...fenceFormats,

@@ -158,6 +158,18 @@ const formats: readonly Newer[] = [
     says: /version 99\. This broker is older than the cluster's feature level\. Upgrade it/,
   },
   {
+    name: 'the feature level in an image',
+    bytes: newer(readGolden('metadata-image-v9'), 3),
+    read: decodeImage,
+    says: /feature level 99.*Upgrade this broker/,
+  },
+  {
+    name: 'the feature level in a record',
+    bytes: newer(readGolden('metadata-feature-level-v1'), 7),
+    read: (bytes) => decodeRecords(metadataCodec, bytes),
+    says: /feature level 99.*Upgrade this broker/,
+  },
+  {
     name: 'a consumer group checkpoint',
     bytes: newer(readGolden('groups-v1'), 0),
     read: decodeGroups,

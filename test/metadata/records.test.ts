@@ -197,7 +197,7 @@ describe('checkpoint', () => {
   });
 
   test('that has another format or the wrong length is refused', () => {
-    expect(() => decodeImage(new Uint8Array([9]))).toThrow(/Upgrade the broker/);
+    expect(() => decodeImage(new Uint8Array([99]))).toThrow(/Upgrade the broker/);
     const bytes = encodeImage(applyRecords(emptyImage, 1, formed).image);
     for (let length = 0; length < bytes.length; length++) expect(() => decodeImage(bytes.subarray(0, length))).toThrow();
     expect(() => decodeImage(Uint8Array.from([...bytes, 0]))).toThrow(/after the end/);
