@@ -93,6 +93,9 @@ describe.each([
     await user.fill({ [`Type ${topic} to confirm`]: topic });
     await user.confirm('Cancel job');
     expect((await job())?.state).toBe('cancelled');
+    await user.fill({ 'Job id': 'invoice-7' });
+    await user.sees(`No such customer: ${MARKUP}`);
+    await checkBelow('dead-job');
     await user.fill({ 'Job id': 'never-sent' });
     await user.sees('No such job.');
   });

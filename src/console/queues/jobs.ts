@@ -26,7 +26,8 @@ const progressColumns: readonly Column<Progress>[] = [
   { title: 'Group', value: ({ group }) => group },
   { title: 'State', cell: stateBadge },
   { title: 'Due', cell: ({ dueAt }) => time(dueAt), isMinor: true },
-  { title: 'Deliveries', value: ({ deliveries }) => deliveries || undefined, isNumber: true },
+  { title: 'Deliveries', value: ({ deliveries }) => deliveries || undefined, isNumber: true, isMinor: true },
+  { title: 'Last error', cell: ({ reason }) => (reason ? h('span', { class: 'toned bad anywhere' }, visible(reason)) : '–') },
 ];
 
 export function DelayedJobs({ total, ...name }: QueueName & { readonly total: number }) {
