@@ -27,7 +27,7 @@ await queues.configure(queue.group, {
   set: { 'share.ordering': 'key', 'share.delivery.count.limit': '3', 'share.retry.backoff.ms': '50', 'share.max.concurrency': '20' },
 });
 
-// The topic remembers an id for ten minutes, so each run of this program has its own.
+// The topic remembers an id for five minutes, so each run of this program has its own.
 const upload = crypto.randomUUID();
 const jobIdOf = (id: number) => `${upload}/${id}`;
 const producer = client.producer();
