@@ -69,7 +69,7 @@ export function withQueues(producers: Uint8Array, queues: PartitionQueues | unde
 
 /** It is generous. Unused pages of a large buffer take no memory, but a buffer that grows exists twice. */
 function capacityFor({ groups, ids }: PartitionQueues): number {
-  const rows = groups.values().reduce((sum, { open, dead }) => sum + open.size + dead.size, ids?.table.size ?? 0);
+  const rows = [...groups.values()].reduce((sum, { open, dead }) => sum + open.size + dead.size, ids?.table.size ?? 0);
   return 256 + 32 * rows;
 }
 

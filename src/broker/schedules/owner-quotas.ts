@@ -1,4 +1,7 @@
-/** Counts ticks against their owners' producer_byte_rate. An owner's schedules on one topic take turns with its producers, like a connection. */
+/**
+ * Counts ticks against their owners' producer_byte_rate. An owner's schedules on one topic take turns with its producers, like a
+ * connection.
+ */
 import { cached } from '../../base/cache.ts';
 import type { ScheduleSettings } from '../../queue/schedules/changes.ts';
 import { Throttle, type ThrottleContext } from '../access/quotas/throttle.ts';

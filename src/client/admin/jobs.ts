@@ -1,4 +1,7 @@
-/** The calls of `admin.queues` on single jobs. They ask every partition, because a key or an earlier size of the topic may have placed a job. */
+/**
+ * The calls of `admin.queues` on single jobs. They ask every partition, because a key or an earlier size of the topic may have placed a
+ * job.
+ */
 import { create } from '@bufbuild/protobuf';
 import { concurrently } from '../../base/concurrently.ts';
 import { FlotillaError } from '../../base/errors.ts';

@@ -4,7 +4,9 @@ import type { ByteReader, ByteWriter } from '../../rsm/codec.ts';
 import { compareRow, type IdHash, type IdRow, isSameHash, ROW_BYTES, type RowKey, readRow, writeRow } from './id-row.ts';
 
 const PAGE_ROWS = 256;
-/** Hashes fill all pages at the same pace, so splits alone would leave them all half empty. A page up to this size takes a neighbour's rows. */
+/**
+ * Hashes fill all pages at the same pace, so splits alone would leave them all half empty. A page up to this size takes a neighbour's rows.
+ */
 const ROOMY_ROWS = 240;
 
 /** No row comes before it. */

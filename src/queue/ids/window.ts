@@ -17,7 +17,7 @@ export function isInWindow({ timeMs }: IdRow, atMs: number, windowMs: number): b
  * because it may be sending its successor.
  */
 export function waitsForAll({ offset }: IdRow, groups: ReadonlyMap<string, QueueState>): boolean {
-  return groups
-    .values()
-    .every(({ nextOffset, open, locks }) => offset >= nextOffset || (open.get(offset) !== undefined && !locks.has(offset)));
+  return [...groups.values()].every(
+    ({ nextOffset, open, locks }) => offset >= nextOffset || (open.get(offset) !== undefined && !locks.has(offset)),
+  );
 }
