@@ -19,7 +19,13 @@ const row = (at: number, kind: RowKind = RowKind.sent) => ({
 const changes: readonly QueueChange[] = [
   { type: 'idsArrived', offset: base, atMs },
   { type: 'idsPlaced', partitionCount: 3, atMs },
-  { type: 'idsChecked', nextOffset: base + 20, rows: [row(0), row(1), row(2), row(3)], duplicates: [base + 4, base + 19], misplaced: 4 },
+  {
+    type: 'idsChecked',
+    nextOffset: base + 20,
+    rows: [row(0), row(1), row(2), row(3, RowKind.expiring)],
+    duplicates: [base + 4, base + 19],
+    misplaced: 4,
+  },
   { type: 'idsEnded', offset: base + 20 },
   { type: 'idsForgotten', rows: [row(0)], startOffset: 9 },
   { type: 'jobsCancelled', rows: [row(1, RowKind.cancelled)] },

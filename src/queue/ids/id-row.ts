@@ -15,6 +15,8 @@ export const RowKind = {
   sent: 0,
   /** The row's time is when the job was cancelled. */
   cancelled: 1,
+  /** Like `sent`, for a job with an expiry. It may never run, so it keeps its id only within its window. */
+  expiring: 2,
 } as const;
 export type RowKind = (typeof RowKind)[keyof typeof RowKind];
 

@@ -88,6 +88,13 @@ describe('a duplicate', () => {
     expect([await queues.cancel('jobs', 'a'), await drain('forgotten')]).toEqual([true, ['b1', 'c1', 'b2', 'd3']]);
   });
 
+  scenario('runs beyond the window if its job has expired in the backlog', SHORT, async ({ send, drain }) => {
+    await send('a1', { expiresAt: Date.now() + 1_000 });
+    await delay(6_000);
+    await send('a2');
+    expect(await drain()).toEqual(['a2']);
+  });
+
   scenario('is found in a large compressed batch', {}, async ({ client, drain }) => {
     const records = Array.from({ length: 4_500 }, (_, at) => ({ value: `${at}`, jobId: `${Math.floor(at / 1_100)}` }));
     await client.producer({ compression: 'gzip' }).sendBatch('jobs', records);

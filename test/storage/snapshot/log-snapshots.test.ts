@@ -1,6 +1,7 @@
 /** The snapshots of an open log: what followers read, and what is retained while they read. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
+import { countReferences } from '../../../src/base/counted-buffers.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
@@ -39,6 +40,20 @@ async function recordIn(snapshot: LogSnapshot) {
 }
 
 describe('the newest snapshot of a log', () => {
+  it('frees a counted state once it is written, and gives a follower chunks that outlast it', async () => {
+    await filled();
+    const state = Uint8Array.of(1, 2, 3);
+    countReferences(state);
+    log.snapshotSource = () => state;
+    await log.dropBefore(log.lastIndex + 1);
+    const snapshot = (await log.openSnapshot())!;
+    const { length } = snapshot.files[0]!;
+    const chunks = [await snapshot.read(0, 0, 5), await snapshot.read(0, 5, length - 7), await snapshot.read(0, length - 2, 2)];
+    snapshot.release();
+    expect(state.buffer.detached).toBe(true);
+    expect(decodeSnapshot(concat(chunks.map(({ bytes }) => bytes)), checksums.crc32)?.state).toEqual(Uint8Array.of(1, 2, 3));
+  });
+
   it("consists of the last roll's record, with the owner's state, and the segment files up to that roll", async () => {
     await filled();
     expect(log.lastSnapshot).toEqual({ index: 27, nextOffset: 54 });

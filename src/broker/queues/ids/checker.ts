@@ -198,7 +198,8 @@ export class IdChecker {
         step.duplicates.push(offset);
         this.#duplicates.add(offset);
       } else {
-        const row = { hash, offset, kind: RowKind.sent, timeMs: atMs };
+        const kind = Number.isFinite(record.schedule?.expiresAtMs) ? RowKind.expiring : RowKind.sent;
+        const row = { hash, offset, kind, timeMs: atMs };
         step.rows.push(row);
         this.#rows.set(row);
       }
@@ -208,6 +209,7 @@ export class IdChecker {
   #takesId(job: IdRow | undefined, atMs: number): boolean {
     const { idSettings, logStartOffset, state } = this.#context.partition;
     if (job === undefined || job.kind === RowKind.cancelled || job.offset < logStartOffset) return false;
-    return isInWindow(job, atMs, idSettings.jobIdWindowMs) || waitsForAll(job, must(state.queues, 'ids have arrived').groups);
+    if (isInWindow(job, atMs, idSettings.jobIdWindowMs)) return true;
+    return job.kind === RowKind.sent && waitsForAll(job, must(state.queues, 'ids have arrived').groups);
   }
 }
