@@ -40,8 +40,7 @@ export class PartitionQueues {
 
   /**
    * The offset up to which a log that ends at `endOffset` may be compacted. Its topic may have had ids before it was compacted, and a
-   * record
-   * that no group gets must not replace an unfinished job with its key.
+   * record that no group gets must not replace an unfinished job with its key.
    */
   compactableTo(logStartOffset: number, endOffset: number): number {
     if (this.ids === undefined) return endOffset;
