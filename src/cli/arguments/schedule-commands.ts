@@ -18,7 +18,7 @@ export function defineSchedule(program: Command, choose: Choose): void {
     .addOption(
       new Option('--missed <which>', 'Which ticks are sent if they are over a minute late').choices(MISSED_TICKS).default('latest'),
     )
-    .option('--key <text>', "The record's key")
+    .option('--record-key <text>', "The record's key")
     .requiredOption('--value <text>', "The record's value")
     .option('--header <name=value>', 'Adds a header; can be repeated', value.header)
     .addHelpText(

@@ -14,13 +14,13 @@ export interface SetOptions {
   readonly every?: number;
   readonly timeZone?: string;
   readonly missed: MissedTicks;
-  readonly key?: string;
+  readonly recordKey?: string;
   readonly value: string;
   readonly header?: readonly [string, string][];
 }
 
 export async function setSchedule(session: Session, topic: string, name: string, options: SetOptions): Promise<void> {
-  const { cron, every: everyMs, timeZone, missed, key, value, header: headers } = options;
+  const { cron, every: everyMs, timeZone, missed, recordKey: key, value, header: headers } = options;
   if (cron === undefined && everyMs === undefined) throw new UsageError('Say when the schedule ticks, with --cron or --every.');
   await using client = await session.connect();
   const spec = { cron, everyMs, timeZone, missed, key, value, headers };

@@ -173,6 +173,7 @@ describe('the cleaner', () => {
       partition,
       compaction,
       replica: { log, quarantined: undefined },
+      state: {},
       readableTo: () => Number.POSITIVE_INFINITY,
       abortedBetween: () => [],
       forgetAborted: () => {},
