@@ -90,9 +90,12 @@ export const groupSettingKeys: readonly GroupSettingKey[] = [
     doc: 'Whether a queue delivers the records of open and aborted transactions. A group that the SDK creates gets read_committed.',
   },
   {
-    key: 'share.isolation.level.automatic',
-    ...choice('false', 'true'),
-    doc: 'Whether share.isolation.level is deleted with the group. The broker sets it for a group that the SDK creates, and removes it when you set the level yourself.',
+    key: 'share.isolation.level.epoch',
+    type: 'int',
+    default: undefined,
+    min: 0,
+    dynamic: true,
+    doc: 'If it is set, share.isolation.level is deleted with the group. The broker sets it for a group that the SDK creates, and removes it when you set the level yourself.',
   },
   ...limitKeys,
   {

@@ -10,7 +10,7 @@ import { type ConfigOwner, clusterConfigs, describeConfigs, groupConfigs, type S
 import { checkConfiguredGroup } from './group-configs.ts';
 import type { ClusterContext, DescribedSetting } from './other-brokers.ts';
 import { each, type Outcome, refuseTwice } from './outcomes.ts';
-import { ISOLATION, ISOLATION_IS_AUTOMATIC } from './queues/isolation.ts';
+import { ISOLATION, ISOLATION_EPOCH } from './queues/isolation.ts';
 import { alterTopicConfigs } from './topics.ts';
 
 export interface ConfigResource {
@@ -217,7 +217,7 @@ async function decideOn(
   }
   if (owner.type === 'group') {
     const kept = new Map(before);
-    if (set.has(ISOLATION) || remove.includes(ISOLATION)) kept.delete(ISOLATION_IS_AUTOMATIC);
+    if (set.has(ISOLATION) || remove.includes(ISOLATION)) kept.delete(ISOLATION_EPOCH);
     const configs = Object.fromEntries([...kept, ...set].filter(([key]) => !remove.includes(key)));
     const operation = { type: 'setGroupConfigs', groupId: owner.groupId, configs, before: Object.fromEntries(before ?? []) } as const;
     await operate(context, call, operation, { validateOnly, namedKeys: [...set.keys()] });

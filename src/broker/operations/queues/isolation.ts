@@ -5,27 +5,38 @@ import { JOBS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { ControllerContext } from '../decisions.ts';
 
 export const ISOLATION = 'share.isolation.level';
-export const ISOLATION_IS_AUTOMATIC = 'share.isolation.level.automatic';
+export const ISOLATION_EPOCH = 'share.isolation.level.epoch';
 /** Workers need no right to change settings, so they must leave room for those who have it. */
 export const MAX_ISOLATED_GROUPS = MAX_CONFIGURED_GROUPS / 2;
 
 type Context = Pick<ControllerContext, 'broker' | 'controller'>;
 type Settings = Readonly<Record<string, string>>;
 
-/** Keeps a value that the group has. If there is no room, it stores nothing, and health says so. Errors: those of Controller.operate. */
+/** Undefined unless a broker has stored the group's isolation. */
+export function isolationEpochOf({ broker }: Context, groupId: string): string | undefined {
+  return broker.metadata.image.groupConfigs.get(groupId)?.get(ISOLATION_EPOCH);
+}
+
+/**
+ * Keeps a value that a user has set. If there is no room, it stores nothing, and health says so. A value that a deleted group has left gets
+ * a new epoch, which fences a removal that is still on its way. Errors: those of Controller.operate.
+ */
 export function storeReadCommitted(context: Context, groupId: string, signal: AbortSignal): Promise<void> {
+  const leftEpoch = isolationEpochOf(context, groupId);
   return changeSettings(context, groupId, signal, (before) => {
-    const { groupConfigs, featureLevel } = context.broker.metadata.image;
-    if (ISOLATION in before || (!groupConfigs.has(groupId) && groupConfigs.size >= MAX_ISOLATED_GROUPS)) return undefined;
+    const { groupConfigs, featureLevel, index } = context.broker.metadata.image;
+    const isLeft = leftEpoch !== undefined && before[ISOLATION_EPOCH] === leftEpoch;
+    if (ISOLATION in before && !isLeft) return undefined;
+    if (!groupConfigs.has(groupId) && groupConfigs.size >= MAX_ISOLATED_GROUPS) return undefined;
     // A controller of an earlier release would refuse the second key.
-    return { ...before, [ISOLATION]: 'read_committed', ...(featureLevel >= JOBS_LEVEL && { [ISOLATION_IS_AUTOMATIC]: 'true' }) };
+    return { [ISOLATION]: 'read_committed', ...before, ...(featureLevel >= JOBS_LEVEL && { [ISOLATION_EPOCH]: String(index) }) };
   });
 }
 
-/** Undoes {@link storeReadCommitted}. Errors: those of Controller.operate. */
-export function removeAutomaticIsolation(context: Context, groupId: string, signal: AbortSignal): Promise<void> {
-  return changeSettings(context, groupId, signal, ({ [ISOLATION]: _level, [ISOLATION_IS_AUTOMATIC]: isAutomatic, ...others }) =>
-    isAutomatic === 'true' ? others : undefined,
+/** Undoes the {@link storeReadCommitted} of that epoch. Errors: those of Controller.operate. */
+export function removeIsolation(context: Context, groupId: string, epoch: string, signal: AbortSignal): Promise<void> {
+  return changeSettings(context, groupId, signal, ({ [ISOLATION]: _level, [ISOLATION_EPOCH]: stored, ...others }) =>
+    stored === epoch ? others : undefined,
   );
 }
 

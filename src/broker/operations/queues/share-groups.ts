@@ -18,7 +18,7 @@ import { failureOf } from '../failures.ts';
 import { checkedSubscription, checkNamedGroup, MAX_NAME_LENGTH } from '../group-input.ts';
 import { type CommandContext, type CommandResult, type QueueCommand, runAtLeaders } from './commands.ts';
 import { MAX_HOLDER_LENGTH } from './deliveries.ts';
-import { ISOLATION, removeAutomaticIsolation, storeReadCommitted } from './isolation.ts';
+import { ISOLATION, isolationEpochOf, removeIsolation, storeReadCommitted } from './isolation.ts';
 import { checkQueuesLevel } from './level.ts';
 
 export type { AssignedTopic, ShareGroup, ShareMember };
@@ -176,10 +176,11 @@ export class ShareGroupOperations {
     const done = Promise.withResolvers<void>();
     this.#deletions.set(groupId, done.promise);
     try {
+      const epoch = isolationEpochOf(this.#context, groupId);
       const isGone = await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, topics, removesGroup));
-      if (!isGone) return;
+      if (!isGone || epoch === undefined) return;
       await withCallTimeout(broker, { ...call, timeoutMs: CLEAN_UP_MS }, `deleting group ${groupId}`, ({ signal }) =>
-        removeAutomaticIsolation(this.#context, groupId, signal),
+        removeIsolation(this.#context, groupId, epoch, signal),
       ).catch((error: unknown) => failureOf(broker, error));
     } finally {
       this.#deletions.delete(groupId);
@@ -189,11 +190,14 @@ export class ShareGroupOperations {
 
   async #isolateIfNew(groupId: string, call: Call): Promise<void> {
     const { broker } = this.#context;
-    while (this.#deletions.has(groupId)) await this.#deletions.get(groupId);
-    if (broker.metadata.image.groupConfigs.get(groupId)?.has(ISOLATION)) return;
-    const exists = await this.#atCoordinator(groupId, call, (coordinator) =>
-      coordinator.read(({ shareGroups, groups }) => shareGroups?.has(groupId) || groups.has(groupId)),
-    );
+    if (broker.metadata.image.groupConfigs.get(groupId)?.has(ISOLATION) && isolationEpochOf(this.#context, groupId) === undefined) return;
+    let exists: boolean;
+    do {
+      await this.#deletions.get(groupId);
+      exists = await this.#atCoordinator(groupId, call, (coordinator) =>
+        coordinator.read(({ shareGroups, groups }) => shareGroups?.has(groupId) || groups.has(groupId)),
+      );
+    } while (this.#deletions.has(groupId));
     if (exists) return;
     await withCallTimeout(broker, call, `creating group ${groupId}`, ({ signal }) => storeReadCommitted(this.#context, groupId, signal));
   }
