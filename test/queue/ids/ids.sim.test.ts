@@ -2,8 +2,9 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, RecordToSend } from 'flotilla/client';
 import { simulate, type TestCluster } from 'flotilla/testing';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { misplacedIds, movedIds } from '../../../src/admin/flows/job-ids.ts';
+import { ChangeWriter } from '../../../src/broker/queues/change-writer.ts';
 
 const name = { topic: 'jobs', group: 'workers' };
 const SHORT = { 'flotilla.job.id.window.ms': '5s' };
@@ -192,18 +193,18 @@ describe('a job', () => {
     expect(await drain('others')).toEqual(['a', 'b2']);
   });
 
-  scenario('that becomes due while it is cancelled either runs or is cancelled', {}, async ({ queues, send, worker }) => {
-    const [ran, kept]: [string[], string[]] = [[], []];
-    await using queue = worker();
-    void queue.run((job) => void ran.push(textOf(job)));
-    await delay(2_000);
-    for (let earlyMs = 0; earlyMs < 20; earlyMs++) {
-      const jobId = `${earlyMs}`;
-      await Promise.all([send(jobId, { jobId, delay: 100 }), delay(105 - earlyMs)]);
-      if (!(await queues.cancel('jobs', jobId))) kept.push(jobId);
-    }
-    expect(ran).toEqual(kept);
-    expect([kept.includes('0'), kept.includes('19')]).toEqual([true, false]);
+  scenario('is not handed out while a mock delays its cancellation', {}, async ({ queues, send, drain }) => {
+    await send('a', { delay: 1_500 });
+    expect(await drain()).toEqual([]);
+    await Promise.all([send('b'), send('c'), delay(1_500)]);
+    const { write } = ChangeWriter.prototype;
+    using _ = vi.spyOn(ChangeWriter.prototype, 'write').mockImplementation(async function (this: ChangeWriter, change, weight) {
+      if (change.type === 'jobsCancelled') await delay(300);
+      return write.call(this, change, weight);
+    });
+    const cancelled = Promise.all([queues.cancel('jobs', 'a'), queues.cancel('jobs', 'b')]);
+    await delay(50);
+    expect([await drain(), await cancelled]).toEqual([['c'], [true, true]]);
   });
 
   scenario('is known beyond its window while it is not done', SHORT, async ({ queues, send, drain }) => {
