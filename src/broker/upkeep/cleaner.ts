@@ -129,6 +129,8 @@ export class Cleaner {
   readonly #task: PeriodicTask;
   /** The earliest monotonic time at which each log may be cleaned again. */
   readonly #notBefore = new WeakMap<CleanedLog, number>();
+  /** The partitions whose wait for unfinished jobs has been logged. */
+  readonly #waitingForJobs = new WeakSet<Partition>();
   readonly #throttle: CleanerThrottle;
   #cleanedBytes = 0;
   #freedBytes = 0;
@@ -167,6 +169,7 @@ export class Cleaner {
     const due: { readonly partition: Partition; readonly dirt: DirtyRange }[] = [];
     for (const partition of this.#compacted()) {
       partition.replica.log.rollIfOld();
+      this.#warnOfJobs(partition);
       const dirt = await this.#dirtyRangeOf(partition);
       if (dirt !== undefined) due.push({ partition, dirt });
     }
@@ -185,6 +188,13 @@ export class Cleaner {
     const isFree = ({ compaction, replica: { quarantined, log } }: Partition) =>
       compaction.compacts && quarantined === undefined && environment.monotonicMs() >= (this.#notBefore.get(log) ?? 0);
     return [...partitions.all()].filter(isFree);
+  }
+
+  #warnOfJobs(partition: Partition): void {
+    const offset = cleanableTo(partition);
+    if (offset >= partition.readableTo('read_committed') || this.#waitingForJobs.has(partition)) return;
+    this.#waitingForJobs.add(partition);
+    this.#options.log.warn('compaction.waiting-for-jobs', { topic: partition.topic, partition: partition.partition, offset });
   }
 
   #dirtyRangeOf(partition: Partition): Promise<DirtyRange | undefined> {

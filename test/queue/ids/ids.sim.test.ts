@@ -4,6 +4,7 @@ import type { Client, RecordToSend } from 'flotilla/client';
 import { simulate, type TestCluster } from 'flotilla/testing';
 import { describe, expect, test, vi } from 'vitest';
 import { misplacedIds, movedIds } from '../../../src/admin/flows/job-ids.ts';
+import { silentLogger } from '../../../src/base/environment.ts';
 import { ChangeWriter } from '../../../src/broker/queues/change-writer.ts';
 
 const name = { topic: 'jobs', group: 'workers' };
@@ -139,6 +140,7 @@ describe('a duplicate', () => {
 
   scenario('does not replace its unfinished job when compaction is turned on', { 'segment.ms': '1s' }, async (scene) => {
     const { cluster, client, send, drain } = scene;
+    using warn = vi.spyOn(silentLogger, 'warn');
     await client.admin.alterBrokerConfigs(undefined, { set: { 'log.cleaner.backoff.ms': '1000' } });
     for (const value of ['a1', 'a2']) await send(value, { key: 'a', delay: 12_000 });
     await client.admin.alterTopicConfigs('jobs', { set: { 'cleanup.policy': 'compact' } });
@@ -151,6 +153,7 @@ describe('a duplicate', () => {
     }
     await delay(3_000);
     expect(await cluster.records('jobs')).toMatchObject([{ value: 'a2' }, { value: 'last' }]);
+    expect(warn).toHaveBeenCalledWith('compaction.waiting-for-jobs', { topic: 'jobs', partition: 0, offset: 0 });
   });
 
   scenario('that may be in another partition is a finding', {}, async ({ client, queues, send, drain }) => {
