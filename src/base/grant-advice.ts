@@ -1,5 +1,7 @@
 /** What a refusal tells its reader to do. */
+
 import { shellArgument } from './format-value.ts';
+import { groupBy } from './lists.ts';
 
 export interface MissingRight {
   readonly principal: string;
@@ -19,10 +21,10 @@ export function grantAdvice(right: MissingRight, isDenied: boolean): string {
 
 /** A command grants each of its operations on each of its resources, so only resources that lack the same operations share one. */
 export function adviceToGrant(principal: string, rights: readonly Omit<MissingRight, 'principal'>[]): string {
-  const byResource = Map.groupBy(rights, resourceOf);
+  const byResource = groupBy(rights, resourceOf);
   const operationsOn = (resource: string) => (byResource.get(resource) ?? []).map(({ operation }) => operation).join(',');
   const commands = Array.from(
-    Map.groupBy(byResource.keys(), operationsOn),
+    groupBy(byResource.keys(), operationsOn),
     ([operations, resources]) => `\`flotilla acl add ${ruleOf(principal, operations, resources)}\``,
   );
   return `To grant ${rights.length === 1 ? 'it' : 'them'}, run ${commands.join(' and ')}.`;
