@@ -15,7 +15,7 @@ export const BASES: ReadonlyMap<number, string> = new Map([
   [10, '0ee13786dfb4cb10152fe68bb5dc61697cbb1a5a'],
   [11, 'f7e1cba66d29f87a010b2ec13707abf57b8589ca'],
   [12, '892765b6d0d6ce55640eaf6e21dce01477a18250'],
-  [13, '10e7ee20df6864555b28c56be7c72d03dd004a59'],
+  [13, '114c29bb6cd8956a78c063ef0a109e35b74330d0'],
 ]);
 /** CI upgrades from this level. */
 export const PREVIOUS_LEVEL = FEATURE_LEVEL - 1;
