@@ -189,6 +189,21 @@ scenario('a new group gets no aborted job, on later partitions either, and an ex
   expect(warnings).toEqual([expect.stringContaining('flotilla queue config old share.isolation.level=read_committed')]);
 });
 
+scenario(
+  'a pause warns if it names no group, and the calls on a job take a typed topic',
+  async ({ cluster, worker }) => {
+    const { client, warnings } = await watchedClient(cluster);
+    const { queues } = client.admin;
+    await worker().receive();
+    for (const each of [group, 'jobs']) await queues.pause(each);
+    expect(warnings).toEqual(['Group jobs is paused, but has no queue yet. Check its name.']);
+    await client.producer().send(jobs, { key: 'k', value: 'v', jobId: 'k' });
+    expect([await queues.reschedule(jobs, 'k', { delay: 1_000 }), await queues.cancel(jobs, 'k')]).toEqual([true, true]);
+    expect(await queues.job(jobs, 'k')).toMatchObject({ state: 'cancelled' });
+  },
+  ONE_BROKER,
+);
+
 scenario('a deleted group leaves only the settings that a user has made', async ({ cluster, client, worker }) => {
   const { queues } = client.admin;
   const choices = { plain: {}, chosen: { 'share.isolation.level': 'read_committed' }, ordered: { 'share.ordering': 'key' } };

@@ -19,10 +19,9 @@ export function limitHandlers(broker: BrokerContext, limits: LimitOperations): [
   const timed = <T>({ signal }: Call, work: (signal: AbortSignal) => Promise<T>) =>
     withCallTimeout(broker, { signal, timeoutMs: TIMEOUT_MS }, 'a call on the limits of a queue', (own) => work(own.signal));
   return [
-    operationHandler(broker, Queues.method.enforceQueueLimits, async ({ groupId, metadataIndex }, call) => {
-      await limits.enforce(groupId, Number(metadataIndex), call);
-      return {};
-    }),
+    operationHandler(broker, Queues.method.enforceQueueLimits, ({ groupId, metadataIndex }, call) =>
+      limits.enforce(groupId, Number(metadataIndex), call),
+    ),
     operationHandler(broker, takePermits, (request, call) => timed(call, (signal) => limits.takePermits(request, signal))),
     operationHandler(broker, awaitTurns, (request, call) => timed(call, (signal) => limits.awaitTurns(request, signal))),
     operationHandler(broker, countLocks, (request, call) => timed(call, (signal) => limits.countLocks(request, signal))),

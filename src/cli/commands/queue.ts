@@ -89,6 +89,8 @@ export async function configureQueue(
   if (session.json) return void (await session.out.json(settings.map(({ key, value, isSet }) => ({ key, value, isSet }))));
   const rows = settings.map(({ key, value, isSet }) => [key, value || '-', isSet ? 'group' : 'default']);
   await session.out.line(table(['KEY', 'VALUE', 'SOURCE'], rows, session.colour));
+  if (settings.some(({ key, isSet }) => key === 'share.retry.backoff.ms' && !isSet))
+    session.note("While share.retry.backoff.ms is not set, the SDK's `run` backs off from 5 s on.");
 }
 
 export async function pauseOrResume(session: Session, action: 'pause' | 'resume', group: string): Promise<void> {

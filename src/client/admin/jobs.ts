@@ -13,7 +13,7 @@ import { type CallOptions, callReads, clock } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { callLeader } from '../cluster/leader-call.ts';
 import { BatchDecoder } from '../consumer/batch-decoder.ts';
-import { integer, invalidOption, type OptionReaders, partitionNumber, topicName } from '../options/values.ts';
+import { integer, invalidOption, type OptionReaders, partitionNumber } from '../options/values.ts';
 import { jobIdBytes } from '../topics/records.ts';
 import { dueTimeOf } from '../topics/schedule.ts';
 import { readCall } from './input.ts';
@@ -167,7 +167,7 @@ async function inPartitions<T>(
   ask: (partition: number, call: CallOptions) => Promise<T[]>,
 ): Promise<T[]> {
   const left = clock(cluster, options);
-  const { partitions } = await cluster.metadata.freshTopic(topicName(topic, 'topic'), options.signal);
+  const { partitions } = await cluster.metadata.freshTopic(topic, options.signal);
   const numbers = options.partition === undefined ? [...partitions.keys()] : [options.partition];
   const answers = new Map<number, T[]>();
   await concurrently(numbers, AT_ONCE, async (partition) => {

@@ -24,10 +24,15 @@ export function limitsOf({ limits }: QueueResponse): QueueLimits | undefined {
 }
 
 /** Resolves once every partition of the group keeps to the settings that were stored at this index. */
-export async function enforceLimits(cluster: Cluster, groupId: string, metadataIndex: bigint, call: CallOptions): Promise<void> {
+export async function enforceLimits(
+  cluster: Cluster,
+  groupId: string,
+  metadataIndex: bigint,
+  call: CallOptions,
+): Promise<{ readonly hasNoQueue: boolean }> {
   const request = create(EnforceQueueLimitsRequestSchema, { groupId, metadataIndex });
   try {
-    await new GroupCoordinator(cluster, groupId).call(Queues.method.enforceQueueLimits, request, ({ error }) => error, call);
+    return await new GroupCoordinator(cluster, groupId).call(Queues.method.enforceQueueLimits, request, ({ error }) => error, call);
   } catch (error) {
     if (!(error instanceof FlotillaError) || error.code !== 'REQUEST_TIMED_OUT') throw error;
     const stored = `The settings of group ${groupId} are stored, but may not hold on every partition yet`;

@@ -24,7 +24,7 @@ import { BatchDecoder } from '../consumer/batch-decoder.ts';
 import { findOffsets } from '../consumer/offsets.ts';
 import { readGroup } from '../group/subscribe-options.ts';
 import { type OffsetSpec, readPlace } from '../options/place.ts';
-import { integer, type OptionReaders, partitionNumber, topicName } from '../options/values.ts';
+import { integer, type OptionReaders, partitionNumber, topicName, topicOrName } from '../options/values.ts';
 import type { TopicConfigChange } from './configs.ts';
 import { queryAllCoordinators } from './every-coordinator.ts';
 import { throwIfFinal } from './final-error.ts';
@@ -241,16 +241,16 @@ export class QueueAdmin {
    * Looks up the newest job that was sent with this `jobId`. A topic knows a job for its `flotilla.job.id.window.ms`, and beyond that
    * until all groups have done it. Otherwise the call resolves with undefined.
    */
-  job(topic: string, jobId: string, options?: JobOptions): Promise<JobDescription | undefined> {
-    return describeJob(this.#cluster, topic, jobId, options);
+  async job(topic: string | { readonly name: string }, jobId: string, options?: JobOptions): Promise<JobDescription | undefined> {
+    return describeJob(this.#cluster, topicOrName(topic, 'topic'), jobId, options);
   }
 
   /**
    * Cancels a job that is waiting, delayed, retrying or dead. No group gets it any more, and its id is free for a new job. Resolves with
    * true if the job is cancelled now or was before, and with false if it is running, done or unknown.
    */
-  cancel(topic: string, jobId: string, options?: JobOptions): Promise<boolean> {
-    return cancelJob(this.#cluster, topic, jobId, options);
+  async cancel(topic: string | { readonly name: string }, jobId: string, options?: JobOptions): Promise<boolean> {
+    return cancelJob(this.#cluster, topicOrName(topic, 'topic'), jobId, options);
   }
 
   /**
@@ -258,8 +258,8 @@ export class QueueAdmin {
    * retrying.
    * @throws FlotillaError INVALID_RECORD if `send` would refuse that time: it is beyond `retention.ms`, or after the job's `expiresAt`
    */
-  reschedule(topic: string, jobId: string, to: JobTime, options?: JobOptions): Promise<boolean> {
-    return rescheduleJob(this.#cluster, topic, jobId, to, options);
+  async reschedule(topic: string | { readonly name: string }, jobId: string, to: JobTime, options?: JobOptions): Promise<boolean> {
+    return rescheduleJob(this.#cluster, topicOrName(topic, 'topic'), jobId, to, options);
   }
 
   /** Lists the jobs that are not due yet, including retries, by partition and offset. It looks at up to 20,000 unread records of each. */
@@ -360,13 +360,18 @@ export class QueueAdmin {
       ({ error }) => error,
       call,
     );
-    if (entries.some(({ key }) => LIMIT_KEYS.includes(key))) await enforceLimits(this.#cluster, request.groupId, metadataIndex, left());
+    if (entries.some(({ key }) => LIMIT_KEYS.includes(key))) {
+      const { hasNoQueue } = await enforceLimits(this.#cluster, request.groupId, metadataIndex, left());
+      if (hasNoQueue && set[PAUSED] === 'true')
+        observer.log.warn('queue.group-unknown', { group, advice: `Group ${group} is paused, but has no queue yet. Check its name.` });
+    }
     return configs.map(({ key, value, source, doc }) => ({ key, value, isSet: source === ConfigSource.GROUP, doc }));
   }
 
   /**
    * Pauses the group on all its topics. Once this has resolved, no further record is locked for a worker, also after a failover. Records
-   * that were locked before may still be on their way, and workers finish them. Producers can go on sending. The group need not exist.
+   * that were locked before may still be on their way, and workers finish them. Producers can go on sending. The group need not exist,
+   * but then it logs the warning `queue.group-unknown`.
    * @throws FlotillaError UNSUPPORTED_VERSION below feature level 14, INVALID_CONFIG from a broker of an earlier release, or
    *   REQUEST_TIMED_OUT if a partition does not answer. The pause is stored then, and holds on the others.
    */

@@ -10,7 +10,7 @@ import type { RecordHeader } from '../../record/types.ts';
 import { METADATA_INDEX_HEADER } from '../../rpc/types.ts';
 import { type CallOptions, callReads, clock, fromWire, withRetries } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
-import { integer, nonEmptyText, type OptionReaders, oneOf, topicName } from '../options/values.ts';
+import { integer, nonEmptyText, type OptionReaders, oneOf, topicOrName } from '../options/values.ts';
 import { type Data, encoded, type HeadersToSend, type RecordToSend } from '../topics/records.ts';
 import { SchemaIds } from '../topics/schema-ids.ts';
 import { encodeRecord, type SendableTopic, type TypedRecord } from '../topics/topic.ts';
@@ -150,7 +150,7 @@ export class ScheduleAdmin {
    * @throws FlotillaError BROKER_NOT_AVAILABLE or REQUEST_TIMED_OUT if the list would be incomplete
    */
   async list(options?: ListSchedulesOptions): Promise<ScheduleInfo[]> {
-    const reads = { ...callReads, topic: topicOf };
+    const reads = { ...callReads, topic: topicOrName };
     const { topic, ...call } = readCall<CallOptions & { topic?: string }>(this.#cluster.observer, 'schedules.list', options, reads);
     const left = clock(this.#cluster, call);
     if (topic !== undefined) return this.#listOf(topic, left);
@@ -261,12 +261,8 @@ function noneIfDeleted(error: unknown): never[] {
   return [];
 }
 
-function topicOf(topic: unknown): string {
-  return topicName((topic as { readonly name?: unknown } | undefined)?.name ?? topic, 'topic');
-}
-
 function namesOf(topic: unknown, name: unknown): { topic: string; name: string } {
-  return { topic: topicOf(topic), name: nonEmptyText(name, 'name') };
+  return { topic: topicOrName(topic, 'topic'), name: nonEmptyText(name, 'name') };
 }
 
 function infoOf(topic: string, schedule: DescribedSchedule | undefined): ScheduleInfo {

@@ -94,6 +94,10 @@ export const topicName: OptionReader<string> = (value, name) => {
   throw invalidOption(name, "a topic's name", value);
 };
 
+/** Like {@link topicName}, but it also takes a typed topic. */
+export const topicOrName: OptionReader<string> = (value, name) =>
+  topicName((value as { readonly name?: unknown } | undefined)?.name ?? value, name);
+
 export const flag: OptionReader<boolean> = (value, name) => {
   if (typeof value === 'boolean') return value;
   throw invalidOption(name, 'true or false', value);

@@ -73,14 +73,14 @@ export class LimitOperations implements LimitPeer {
    * Resolves once the settings up to that index of the metadata bind every present and future leader of the group's partitions. Errors:
    * GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, UNSUPPORTED_VERSION, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT.
    */
-  async enforce(groupId: string, metadataIndex: number, call: Call): Promise<void> {
+  async enforce(groupId: string, metadataIndex: number, call: Call): Promise<{ readonly hasNoQueue: boolean }> {
     const { broker, coordinators } = this.#context;
     broker.authorizer.require(call.caller, 'alter-group-configs', groupId);
     checkNamedGroup(groupId);
-    await withCallTimeout(broker, call, `enforcing the limits of group ${groupId}`, async ({ signal }) => {
+    return withCallTimeout(broker, call, `enforcing the limits of group ${groupId}`, async ({ signal }) => {
       await awaitMetadata(broker, metadataIndex, signal);
       checkJobsLevel(broker, 'Limits of queues');
-      if (this.#limitsOf(groupId) === undefined) return;
+      if (this.#limitsOf(groupId) === undefined) return { hasNoQueue: false };
       const topics = await coordinators.of(groupId).read(({ shareGroups }) => shareGroups?.get(groupId)?.topics ?? []);
       const partitions = partitionsOf(this.#existing(topics));
       let missing = partitions.length;
@@ -88,6 +88,7 @@ export class LimitOperations implements LimitPeer {
         missing -= reports.length;
       });
       if (missing > 0) throw new FlotillaError('NOT_LEADER_OR_FOLLOWER', `${missing} of the group's partitions did not answer.`);
+      return { hasNoQueue: partitions.length === 0 };
     }).catch((error: unknown) => {
       throw coordinators.redirected(groupId, error);
     });
