@@ -1,6 +1,14 @@
 /** The content of a simulated file, in copy-on-write pages. Disk contents are copied often and changed little. */
 
 const PAGE_BYTES = 4096;
+const ZEROS = new Uint8Array(1 << 20);
+
+/** Returns a copy for a change. Zeros take no memory, because each broker fills megabytes of its write-ahead log with them. */
+export function frozenCopyOf(bytes: Uint8Array): Uint8Array {
+  const zeros = ZEROS.subarray(0, bytes.length);
+  // `slice` would return a view for a Buffer.
+  return bytes[0] === 0 && Buffer.compare(bytes, zeros) === 0 ? zeros : new Uint8Array(bytes);
+}
 
 export type Change = { readonly position: number; readonly bytes: Uint8Array } | { readonly truncateTo: number };
 
@@ -49,15 +57,15 @@ export class DiskContent {
   }
 
   #write(position: number, bytes: Uint8Array): void {
+    const isZeros = bytes.length >= PAGE_BYTES && bytes.buffer === ZEROS.buffer;
     for (let at = 0; at < bytes.length; ) {
       const page = Math.floor((position + at) / PAGE_BYTES);
       const from = position + at - page * PAGE_BYTES;
       const length = Math.min(PAGE_BYTES - from, bytes.length - at);
-      const part = bytes.subarray(at, at + length);
       if (length === PAGE_BYTES) {
-        this.#pages[page] = part;
+        this.#pages[page] = isZeros ? undefined : bytes.subarray(at, at + length);
         this.#own[page] = false;
-      } else this.#writable(page).set(part, from);
+      } else this.#writable(page).set(bytes.subarray(at, at + length), from);
       at += length;
     }
     this.size = Math.max(this.size, position + bytes.length);

@@ -5,11 +5,13 @@
  * - A failed sync drops the writes that it covered, although reads still see them (fsyncgate).
  * - Modifying a buffer while its write is in flight is an error (hazard B42).
  */
+
 import { assert, must } from '../../base/assert.ts';
 import { concat } from '../../base/bytes.ts';
 import type { Disk, DiskFile, DiskLock, DiskSpace, Random, Scheduler } from '../../base/environment.ts';
 import { randomBelow } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { frozenCopyOf } from './disk-content.ts';
 import { Inode, newestInode, SECTOR_BYTES } from './disk-inode.ts';
 import { type NameChange, Names, normalize, parentOf, survivors } from './disk-names.ts';
 
@@ -445,7 +447,7 @@ class SimFile implements DiskFile {
 
   write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
     const [only] = buffers;
-    const bytes = buffers.length === 1 && only !== undefined ? copyOf(only) : concat(buffers);
+    const bytes = buffers.length === 1 && only !== undefined ? frozenCopyOf(only) : concat(buffers);
     const growth = Math.max(0, position + bytes.length - this.#inode.size);
     return this.#run(
       'write',
@@ -513,11 +515,6 @@ class SimFile implements DiskFile {
       this.#inFlight--;
     }
   }
-}
-
-/** Does not use `slice`, which returns a view for a Buffer. */
-function copyOf(bytes: Uint8Array): Uint8Array {
-  return new Uint8Array(bytes);
 }
 
 /** Returns true if the buffers still match the bytes that were copied from them. */
