@@ -107,5 +107,8 @@ test('a worker that may only read creates its group as read_committed', async ()
   await world.grant('read group payroll', 'read topic salaries');
   await world.settle(world.alice.queue('salaries', { group: 'payroll' }).receive());
   const settings = await world.settle(world.bob.admin.queues.settings('payroll'));
-  expect(settings.filter(({ isSet }) => isSet)).toMatchObject([{ key: 'share.isolation.level', value: 'read_committed' }]);
+  expect(settings.filter(({ isSet }) => isSet)).toMatchObject([
+    { key: 'share.isolation.level', value: 'read_committed' },
+    { key: 'share.isolation.level.epoch' },
+  ]);
 });
