@@ -39,6 +39,7 @@ export interface Position {
   readonly offset: number;
 }
 
+/** The first record that a reader still needs. */
 export interface NeededPosition extends Position {
   /** Retention by age keeps the record for its reader. */
   readonly isKept?: boolean | undefined;

@@ -9,6 +9,7 @@ export type {
   FindingItem,
   Flows,
   FlowTopic,
+  NeededPosition,
   Position,
   RecordPlace as FindingPlace,
   SeenMark,
