@@ -10,6 +10,7 @@ export const VARIANT_FILES: Readonly<Record<string, string>> = {
   'test/interop/java/connect.e2e.test.ts': 'test/interop/java/clients.e2e.test.ts',
   'test/interop/java/odd-batches.e2e.test.ts': 'test/broker/operations/batch-validator.test.ts',
   'test/interop/java/security-tools.e2e.test.ts': 'test/kafka/security-apis.sim.test.ts',
+  'test/interop/java/tools.e2e.test.ts': 'test/interop/java/clients.e2e.test.ts',
   'test/interop/kcat/kcat.e2e.test.ts': 'test/interop/python/python.e2e.test.ts',
   'test/operations/closing.e2e.test.ts': 'test/broker/access/brokers.sim.test.ts',
   'test/operations/config.e2e.test.ts': 'test/broker/live-config.sim.test.ts',

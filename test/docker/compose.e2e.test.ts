@@ -7,14 +7,15 @@ import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { type Client, connect } from '../../src/client/index.ts';
 import { RUNS_VARIANTS } from '../variants.ts';
 import { ComposeCluster } from './cluster.ts';
-import { buildImages, IMAGE, NEXT_IMAGE } from './images.ts';
+import { buildBrokerImage, buildNextImage, IMAGE, NEXT_IMAGE } from './images.ts';
 
 const decoder = new TextDecoder();
 
 let cluster: ComposeCluster;
 let client: Client;
 
-beforeAll(buildImages);
+beforeAll(buildBrokerImage);
+if (RUNS_VARIANTS) beforeAll(buildNextImage);
 
 beforeAll(async () => {
   cluster = await ComposeCluster.start();

@@ -5,12 +5,12 @@
 import { execFileSync } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';
 import { ComposeCluster, SECURE_BROKERS } from './cluster.ts';
-import { buildImages, buildWorkerImage, IMAGE } from './images.ts';
+import { buildBrokerImage, buildWorkerImage, IMAGE } from './images.ts';
 
 const REST_MS = 30_000;
 
 process.env['TESTCONTAINERS_RYUK_DISABLED'] = 'true';
-buildImages();
+buildBrokerImage();
 buildWorkerImage();
 const size = Number(execFileSync('docker', ['image', 'inspect', '--format', '{{.Size}}', IMAGE], { encoding: 'utf8' }));
 console.log(`image: ${(size / 1e6).toFixed(0)} MB`);

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { GenericContainer, type StartedTestContainer, Wait } from 'testcontainers';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { root } from '../../scripts/repository.ts';
-import { buildImages, IMAGE } from './images.ts';
+import { buildBrokerImage, IMAGE } from './images.ts';
 
 const MAX_IMAGE_BYTES = 250e6;
 
@@ -19,7 +19,7 @@ class ReadOnlyContainer extends GenericContainer {
 
 let container: StartedTestContainer;
 
-beforeAll(buildImages);
+beforeAll(buildBrokerImage);
 
 beforeAll(async () => {
   container = await new ReadOnlyContainer(IMAGE)

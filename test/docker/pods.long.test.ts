@@ -5,7 +5,7 @@ import { promisify } from 'node:util';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { environmentOf, manifestsIn, ofKind, secretOf } from '../kubernetes/cluster.ts';
 import { run, TemporaryDirectory, until } from '../processes.ts';
-import { buildImages, IMAGE } from './images.ts';
+import { buildBrokerImage, IMAGE } from './images.ts';
 
 const NETWORK = `flotilla-test-pods-${process.pid}`;
 const IDS = [1, 2, 3];
@@ -19,7 +19,7 @@ const flotilla = (id: number, ...args: string[]) => docker('exec', nameOf(id), '
 const healthy = (id: number) => flotilla(id, 'cluster', 'health', '--wait', '--timeout', '120');
 const addressOf = (id: number) => docker('inspect', '--format', '{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}', nameOf(id));
 
-beforeAll(buildImages);
+beforeAll(buildBrokerImage);
 
 describe.each(['deploy/kubernetes/flotilla.yaml', 'test/kubernetes/secure.yaml'])('%s', (file) => {
   const [set] = ofKind(manifestsIn(file), 'StatefulSet');

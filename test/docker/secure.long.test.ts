@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { expectWordsCounted } from '../deploy/queries.ts';
 import { run, TemporaryDirectory, until } from '../processes.ts';
 import { ComposeCluster, SECURE_BROKERS } from './cluster.ts';
-import { buildImages, buildWorkerImage } from './images.ts';
+import { buildBrokerImage, buildWorkerImage } from './images.ts';
 
 const directory = new TemporaryDirectory();
 const clientFile = (name: string) => directory.join('flotilla-client', name);
@@ -27,7 +27,7 @@ async function fetchClientFiles(): Promise<string> {
   return readFileSync(clientFile('password'), 'utf8').trim();
 }
 
-beforeAll(buildImages);
+beforeAll(buildBrokerImage);
 beforeAll(buildWorkerImage);
 
 beforeAll(async () => {

@@ -8,7 +8,7 @@ import { root } from '../../scripts/repository.ts';
 import { expectWordsCounted, STATE_DIRECTORY } from '../deploy/queries.ts';
 import { TemporaryDirectory, until } from '../processes.ts';
 import { ComposeCluster } from './cluster.ts';
-import { buildImages, buildWorkerImage, WORKER_IMAGE } from './images.ts';
+import { buildBrokerImage, buildWorkerImage, WORKER_IMAGE } from './images.ts';
 
 const DERIVED_IMAGE = 'flotilla-test:derived';
 const SLOWLY = { interval: 500, timeout: 120_000 };
@@ -48,7 +48,7 @@ function buildDerivedImage(): void {
   execFileSync('docker', ['build', '--tag', DERIVED_IMAGE, directory.path], { stdio: 'pipe' });
 }
 
-beforeAll(buildImages);
+beforeAll(buildBrokerImage);
 beforeAll(buildWorkerImage);
 
 beforeAll(async () => {

@@ -114,40 +114,44 @@ describe('a cluster of three broker processes', () => {
     });
   }
 
-  it("describes a Raft group from each replica's view, also while a broker is down", async () => {
-    await flotilla(['topic', 'create', 'looked-into', '--partitions', '1', '--replicas', '3']);
-    await flotilla(['produce', 'looked-into'], 'one\ntwo');
-    const described = async () => JSON.parse((await flotilla(['raft', 'describe', 'looked-into/0', '--json'])).out) as RaftGroupDescription;
-    await until(async () => (await described()).problems.length === 0);
-    const { leader, replicas, commitIndex } = await described();
-    expect(replicas.map(({ brokerId }) => brokerId)).toEqual([1, 2, 3]);
-    for (const replica of replicas)
-      expect(replica).toMatchObject({ leader, lastIndex: commitIndex, durableIndex: commitIndex, nextOffset: 2 });
-    const listed = await flotilla(['raft', 'list', '--topic', 'looked-into']);
-    expect(listed).toMatchObject({
-      code: 0,
-      err: '',
-      out: expect.stringMatching(/^looked-into\/0 +[123] +\d+ +\d+ +3\/3 +(ok|quiesced)$/m),
-    });
+  // CI has the command in test/cli, and its calls to real brokers in test/http.
+  if (RUNS_VARIANTS) {
+    it("describes a Raft group from each replica's view, also while a broker is down", async () => {
+      await flotilla(['topic', 'create', 'looked-into', '--partitions', '1', '--replicas', '3']);
+      await flotilla(['produce', 'looked-into'], 'one\ntwo');
+      const described = async () =>
+        JSON.parse((await flotilla(['raft', 'describe', 'looked-into/0', '--json'])).out) as RaftGroupDescription;
+      await until(async () => (await described()).problems.length === 0);
+      const { leader, replicas, commitIndex } = await described();
+      expect(replicas.map(({ brokerId }) => brokerId)).toEqual([1, 2, 3]);
+      for (const replica of replicas)
+        expect(replica).toMatchObject({ leader, lastIndex: commitIndex, durableIndex: commitIndex, nextOffset: 2 });
+      const listed = await flotilla(['raft', 'list', '--topic', 'looked-into']);
+      expect(listed).toMatchObject({
+        code: 0,
+        err: '',
+        out: expect.stringMatching(/^looked-into\/0 +[123] +\d+ +\d+ +3\/3 +(ok|quiesced)$/m),
+      });
 
-    const victim = cluster.broker(leader?.brokerId === 1 ? 2 : 1)!;
-    await victim.kill();
-    try {
-      const { out, code } = await flotilla(['raft', 'describe', 'looked-into/0']);
-      expect(code).toBe(0);
-      expect(out).toMatch(new RegExp(`^${victim.id} +\\d+ +no answer`, 'm'));
-      expect(out).toContain(`Broker ${victim.id} did not answer`);
-      expect((await flotilla(['raft', 'list', '--problems'])).out).toMatch(/^looked-into\/0 .* no-answer$/m);
-    } finally {
-      await victim.start();
-    }
-    expect(await flotilla(['raft', 'describe', 'unknown/0'])).toMatchObject({
-      code: 1,
-      out: '',
-      err: expect.stringContaining('topic list'),
+      const victim = cluster.broker(leader?.brokerId === 1 ? 2 : 1)!;
+      await victim.kill();
+      try {
+        const { out, code } = await flotilla(['raft', 'describe', 'looked-into/0']);
+        expect(code).toBe(0);
+        expect(out).toMatch(new RegExp(`^${victim.id} +\\d+ +no answer`, 'm'));
+        expect(out).toContain(`Broker ${victim.id} did not answer`);
+        expect((await flotilla(['raft', 'list', '--problems'])).out).toMatch(/^looked-into\/0 .* no-answer$/m);
+      } finally {
+        await victim.start();
+      }
+      expect(await flotilla(['raft', 'describe', 'unknown/0'])).toMatchObject({
+        code: 1,
+        out: '',
+        err: expect.stringContaining('topic list'),
+      });
+      expect(await flotilla(['raft', 'describe', 'unknown'])).toMatchObject({ code: 2, err: expect.stringContaining('TOPIC/PARTITION') });
     });
-    expect(await flotilla(['raft', 'describe', 'unknown'])).toMatchObject({ code: 2, err: expect.stringContaining('TOPIC/PARTITION') });
-  });
+  }
 
   it('restarts a killed broker before its exit event has arrived', async () => {
     const broker = cluster.broker(2)!;

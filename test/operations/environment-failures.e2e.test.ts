@@ -7,6 +7,7 @@ import { connect as connectTcp, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type Client, connect } from '../../src/client/index.ts';
 import { BrokerUnderTest, type Ended, freePorts, run, start, TemporaryDirectory, until } from '../processes.ts';
+import { variants } from '../variants.ts';
 
 let home: TemporaryDirectory;
 let clientPort: number;
@@ -111,7 +112,7 @@ describe('a port', () => {
   }, 30_000);
 });
 
-describe.each(['CLIENT', 'INTERNAL'])('a connection to %s', (listener) => {
+describe.each(['CLIENT', ...variants('INTERNAL')])('a connection to %s', (listener) => {
   const port = () => (listener === 'CLIENT' ? clientPort : internalPort);
   let session: ClientHttp2Session;
   beforeAll(() => {

@@ -29,12 +29,15 @@ describe('the production broker and SDK in simulation', () => {
     expect(operations).toBeGreaterThan(0);
   });
 
-  test('keep them for transactions', async () => {
-    const small = { swarm: false, brokers: 1, workload: LIGHT_WORKLOAD, safetyMs: 2_000, untilItCounts: false };
-    const { transactions } = await simulate({ seed: 2, transactions: true, ...small });
-    expect(transactions['commits']).toBeGreaterThan(2);
-    expect(transactions['aborts']).toBeGreaterThan(0);
-  });
+  // CI has the step seeds-transactions.
+  if (RUNS_VARIANTS) {
+    test('keep them for transactions', async () => {
+      const small = { swarm: false, brokers: 1, workload: LIGHT_WORKLOAD, safetyMs: 2_000, untilItCounts: false };
+      const { transactions } = await simulate({ seed: 2, transactions: true, ...small });
+      expect(transactions['commits']).toBeGreaterThan(2);
+      expect(transactions['aborts']).toBeGreaterThan(0);
+    });
+  }
 
   test('the same seed is the same world, event by event', async () => {
     const short = { safetyMs: 3_000, untilItCounts: false };

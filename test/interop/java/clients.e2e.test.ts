@@ -24,8 +24,8 @@ if (RUNS_VARIANTS) {
 }
 
 test(`Java ${KAFKA_VERSION}, consumer group`, () => tourOf(KAFKA_VERSION, 'group.protocol=consumer'));
-test(`Java ${KAFKA_VERSION}, cooperative rebalances`, () => tourOf(KAFKA_VERSION, COOPERATIVE));
-// CI has eager rebalances with KafkaJS, and in the migration above.
+// Both use the classic protocol. CI has it with KafkaJS, and in the migration above.
 if (RUNS_VARIANTS) {
+  test(`Java ${KAFKA_VERSION}, cooperative rebalances`, () => tourOf(KAFKA_VERSION, COOPERATIVE));
   test(`Java ${KAFKA_VERSION}, classic group`, () => tourOf(KAFKA_VERSION));
 }

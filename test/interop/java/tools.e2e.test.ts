@@ -4,7 +4,6 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { OFFSETS_TOPIC } from '../../../src/base/internal-topics.ts';
 import { coordinatingPartition } from '../../../src/broker/coordinators/host.ts';
 import { TemporaryDirectory, until } from '../../processes.ts';
-import { RUNS_VARIANTS } from '../../variants.ts';
 import { brokers, endCluster, fresh, startCluster } from '../cluster.ts';
 import { Running } from '../running.ts';
 import { javaCommand, KAFKA_VERSION } from './jvm.ts';
@@ -118,68 +117,63 @@ it("kafka-console-consumer reads __consumer_offsets with Kafka's formatters", as
   );
 });
 
-// CI has the same requests from the tools above, and in the simulations of test/kafka.
-if (RUNS_VARIANTS) {
-  it('kafka-consumer-groups shows the active members of both protocols', async () => {
-    const topic = await created(1);
-    for (const protocol of ['classic', 'consumer']) {
-      const group = fresh('group');
-      const consumer = ['--topic', topic, '--group', group, '--command-property', `group.protocol=${protocol}`];
-      const [file = '', ...args] = await javaCommand(KAFKA_VERSION, 'tools', 'org.apache.kafka.tools.consumer.ConsoleConsumer');
-      await using _ = new Running(file, [...args, '--bootstrap-server', brokers().join(','), ...consumer]);
-      await until(async () => /^\S+ +\S+ +\S+ +console-consumer +1 /m.test(await groups('--describe', '--group', group, '--members')));
-      expect(await groups('--describe', '--group', group, '--members', '--verbose')).toContain(`${topic}:0`);
-      expect(await groups('--describe', '--group', group, '--state')).toMatch(/\s(?:range|uniform)\s+Stable\s+1\s/);
-    }
-  });
+it('kafka-consumer-groups shows the active members of both protocols', async () => {
+  const topic = await created(1);
+  for (const protocol of ['classic', 'consumer']) {
+    const group = fresh('group');
+    const consumer = ['--topic', topic, '--group', group, '--command-property', `group.protocol=${protocol}`];
+    const [file = '', ...args] = await javaCommand(KAFKA_VERSION, 'tools', 'org.apache.kafka.tools.consumer.ConsoleConsumer');
+    await using _ = new Running(file, [...args, '--bootstrap-server', brokers().join(','), ...consumer]);
+    await until(async () => /^\S+ +\S+ +\S+ +console-consumer +1 /m.test(await groups('--describe', '--group', group, '--members')));
+    expect(await groups('--describe', '--group', group, '--members', '--verbose')).toContain(`${topic}:0`);
+    expect(await groups('--describe', '--group', group, '--state')).toMatch(/\s(?:range|uniform)\s+Stable\s+1\s/);
+  }
+});
 
-  it('kafka-reassign-partitions and kafka-leader-election', async () => {
-    const topic = await created(1);
-    const reassign = (...args: string[]) => run('reassign.ReassignPartitionsCommand', args);
-    const described = await topics('--describe', '--topic', topic);
-    const replicas = /Replicas: ([\d,]+)/.exec(described)?.[1]?.split(',').map(Number) ?? [];
-    const only = await file('topics.json', { version: 1, topics: [{ topic }] });
-    expect(await reassign('--generate', '--topics-to-move-json-file', only, '--broker-list', replicas.join(','))).toContain(
-      'Proposed partition reassignment',
-    );
-    // Another replica comes first, and so becomes the preferred leader.
-    const wanted = [...replicas.slice(1), ...replicas.slice(0, 1)];
-    const plan = await file('plan.json', { version: 1, partitions: [{ topic, partition: 0, replicas: wanted }] });
-    expect(await reassign('--execute', '--reassignment-json-file', plan)).toContain('Successfully started partition reassignment');
-    await until(async () => (await reassign('--verify', '--reassignment-json-file', plan)).includes('is completed'));
-    expect(await reassign('--list')).toContain('No partition reassignments found');
-    await run('LeaderElectionCommand', ['--election-type', 'preferred', '--topic', topic, '--partition', '0']);
-    await until(async () => (await topics('--describe', '--topic', topic)).includes(`Leader: ${wanted[0]}\tReplicas: ${wanted}`));
-  });
+it('kafka-reassign-partitions and kafka-leader-election', async () => {
+  const topic = await created(1);
+  const reassign = (...args: string[]) => run('reassign.ReassignPartitionsCommand', args);
+  const described = await topics('--describe', '--topic', topic);
+  const replicas = /Replicas: ([\d,]+)/.exec(described)?.[1]?.split(',').map(Number) ?? [];
+  const only = await file('topics.json', { version: 1, topics: [{ topic }] });
+  expect(await reassign('--generate', '--topics-to-move-json-file', only, '--broker-list', replicas.join(','))).toContain(
+    'Proposed partition reassignment',
+  );
+  // Another replica comes first, and so becomes the preferred leader.
+  const wanted = [...replicas.slice(1), ...replicas.slice(0, 1)];
+  const plan = await file('plan.json', { version: 1, partitions: [{ topic, partition: 0, replicas: wanted }] });
+  expect(await reassign('--execute', '--reassignment-json-file', plan)).toContain('Successfully started partition reassignment');
+  await until(async () => (await reassign('--verify', '--reassignment-json-file', plan)).includes('is completed'));
+  expect(await reassign('--list')).toContain('No partition reassignments found');
+  await run('LeaderElectionCommand', ['--election-type', 'preferred', '--topic', topic, '--partition', '0']);
+  await until(async () => (await topics('--describe', '--topic', topic)).includes(`Leader: ${wanted[0]}\tReplicas: ${wanted}`));
+});
 
-  it('kafka-delete-records, kafka-get-offsets and kafka-log-dirs', async () => {
-    const topic = await created(1);
-    await produce(topic, '1\n2\n3\n');
-    const offsets = await file('offsets.json', { version: 1, partitions: [{ topic, partition: 0, offset: 2 }] });
-    expect(await run('DeleteRecordsCommand', ['--offset-json-file', offsets])).toContain('low_watermark: 2');
-    expect(await run('GetOffsetShell', ['--topic', topic, '--time', 'earliest'])).toBe(`${topic}:0:2\n`);
-    expect(await run('LogDirsCommand', ['--describe', '--topic-list', topic])).toMatch(
-      new RegExp(`"partition":"${topic}-0","size":\\d+,"offsetLag":0`),
-    );
-  });
+it('kafka-delete-records, kafka-get-offsets and kafka-log-dirs', async () => {
+  const topic = await created(1);
+  await produce(topic, '1\n2\n3\n');
+  const offsets = await file('offsets.json', { version: 1, partitions: [{ topic, partition: 0, offset: 2 }] });
+  expect(await run('DeleteRecordsCommand', ['--offset-json-file', offsets])).toContain('low_watermark: 2');
+  expect(await run('GetOffsetShell', ['--topic', topic, '--time', 'earliest'])).toBe(`${topic}:0:2\n`);
+  expect(await run('LogDirsCommand', ['--describe', '--topic-list', topic])).toMatch(
+    new RegExp(`"partition":"${topic}-0","size":\\d+,"offsetLag":0`),
+  );
+});
 
-  it('kafka-metadata-quorum, kafka-broker-api-versions, kafka-cluster and kafka-features', async () => {
-    expect(await run('MetadataQuorumCommand', ['describe', '--status'])).toMatch(
-      /^LeaderId: +\d+\nLeaderEpoch: +\d+\nHighWatermark: +\d+$/m,
-    );
-    expect(await run('MetadataQuorumCommand', ['describe', '--replication'])).toMatch(/^\d+\s.*\sLeader\s*$/m);
-    expect(await run('BrokerApiVersionsCommand', [])).toMatch(/Produce\(0\): 0 to 13 \[usable: 13\]/);
-    expect(await run('ClusterTool', ['cluster-id'])).toMatch(/^Cluster ID: \S{22,}$/m);
-    expect(await run('ClusterTool', ['list-endpoints'])).toMatch(/^1 +127\.0\.0\.1 +\d+ +\S+ +unfenced +broker/m);
-    const features = await run('FeatureCommand', ['describe']);
-    expect(features).toMatch(/^Feature: group\.version.*FinalizedVersionLevel: 1\s/m);
-    expect(features).toMatch(/^Feature: transaction\.version.*FinalizedVersionLevel: 2\s/m);
-  });
+it('kafka-metadata-quorum, kafka-broker-api-versions, kafka-cluster and kafka-features', async () => {
+  expect(await run('MetadataQuorumCommand', ['describe', '--status'])).toMatch(/^LeaderId: +\d+\nLeaderEpoch: +\d+\nHighWatermark: +\d+$/m);
+  expect(await run('MetadataQuorumCommand', ['describe', '--replication'])).toMatch(/^\d+\s.*\sLeader\s*$/m);
+  expect(await run('BrokerApiVersionsCommand', [])).toMatch(/Produce\(0\): 0 to 13 \[usable: 13\]/);
+  expect(await run('ClusterTool', ['cluster-id'])).toMatch(/^Cluster ID: \S{22,}$/m);
+  expect(await run('ClusterTool', ['list-endpoints'])).toMatch(/^1 +127\.0\.0\.1 +\d+ +\S+ +unfenced +broker/m);
+  const features = await run('FeatureCommand', ['describe']);
+  expect(features).toMatch(/^Feature: group\.version.*FinalizedVersionLevel: 1\s/m);
+  expect(features).toMatch(/^Feature: transaction\.version.*FinalizedVersionLevel: 2\s/m);
+});
 
-  it('kafka-producer-perf-test and kafka-consumer-perf-test', async () => {
-    const topic = await created(3);
-    const size = ['--topic', topic, '--num-records', '20000', '--record-size', '100', '--throughput', '-1'];
-    expect(await run('ProducerPerformance', size)).toMatch(/^20000 records sent/m);
-    expect(await run('ConsumerPerformance', ['--topic', topic, '--num-records', '20000', '--timeout', '60000'])).toMatch(/, 20000, /);
-  });
-}
+it('kafka-producer-perf-test and kafka-consumer-perf-test', async () => {
+  const topic = await created(3);
+  const size = ['--topic', topic, '--num-records', '20000', '--record-size', '100', '--throughput', '-1'];
+  expect(await run('ProducerPerformance', size)).toMatch(/^20000 records sent/m);
+  expect(await run('ConsumerPerformance', ['--topic', topic, '--num-records', '20000', '--timeout', '60000'])).toMatch(/, 20000, /);
+});

@@ -11,8 +11,8 @@ import type { TokenDefect } from './issuer.ts';
 import { errorOf, expectAllRead } from './outcomes.ts';
 import { SecureCluster } from './secure-cluster.ts';
 
-/** All of Kafka's clients log in with the same requests. CI keeps Java's, librdkafka, one for Node, and the SDK. */
-const clients: readonly ClientName[] = RUNS_VARIANTS ? allClients : ['java', 'confluent-kafka', 'kafkajs', 'sdk'];
+/** All of Kafka's clients log in with the same requests. CI keeps Java's, librdkafka and the SDK. */
+const clients: readonly ClientName[] = RUNS_VARIANTS ? allClients : ['java', 'confluent-kafka', 'sdk'];
 
 let cluster: SecureCluster;
 

@@ -1,6 +1,6 @@
 /** Builds the image that the tests install and loads it onto the nodes, unless an existing one is given in KUBERNETES_TEST_IMAGE. */
 import { execFileSync } from 'node:child_process';
-import { IMAGE as BUILT, WORKER_IMAGE as BUILT_WORKER, buildImages, buildWorkerImage } from '../../docker/images.ts';
+import { IMAGE as BUILT, WORKER_IMAGE as BUILT_WORKER, buildBrokerImage, buildWorkerImage } from '../../docker/images.ts';
 
 const { KUBERNETES_TEST_IMAGE: given, KUBERNETES_TEST_WORKER_IMAGE: givenWorker, KUBERNETES_TEST_LOAD: load } = process.env;
 export const IMAGE = given ?? BUILT;
@@ -8,7 +8,7 @@ export const WORKER_IMAGE = givenWorker ?? BUILT_WORKER;
 
 export function loadImage(): void {
   if (given !== undefined) return;
-  buildImages();
+  buildBrokerImage();
   copyToNodes(BUILT);
 }
 
