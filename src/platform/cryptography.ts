@@ -1,12 +1,22 @@
 /** Implements {@link Cryptography} with `node:crypto`. */
-import { createHash, createHmac, pbkdf2Sync, randomBytes, timingSafeEqual } from 'node:crypto';
+import crypto, { createHash, createHmac, pbkdf2Sync, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Cryptography } from '../base/cryptography.ts';
 
 const HASH_BYTES = { sha256: 32, sha512: 64 } as const;
 
+/** A broker hashes each job's id. A Hash object or a new Buffer would cost three times as much as the digest. */
+const hash: Cryptography['hash'] = (name, data) => {
+  // Node has it from 20.12 on.
+  if (crypto.hash === undefined) return createHash(name).update(data).digest();
+  const digest = crypto.hash(name, data, 'binary');
+  const bytes = Buffer.alloc(digest.length);
+  for (let at = 0; at < digest.length; at++) bytes[at] = digest.charCodeAt(at);
+  return bytes;
+};
+
 /** Salts passwords on the calling thread. Clients, commands and simulations use it. */
 export const nodeCryptography: Cryptography = {
-  hash: (name, data) => createHash(name).update(data).digest(),
+  hash,
   hmac: (name, key, data) => createHmac(name, key).update(data).digest(),
   randomBytes,
   equal: (a, b) => a.length === b.length && timingSafeEqual(a, b),

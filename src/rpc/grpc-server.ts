@@ -15,6 +15,9 @@ import { ServerStream } from './grpc-server-stream.ts';
 import { GrpcSessions, MAX_CONCURRENT_STREAMS } from './grpc-sessions.ts';
 import type { Admission, CallContext, RpcService, StreamHandler, UnaryHandler } from './types.ts';
 
+/** Every call ends with the event `cancelled`. A new reason for each would capture a stack. */
+const CALL_ENDED: unknown = AbortSignal.abort().reason;
+
 export interface GrpcOptions {
   /** The value of {@link CallContext.listener} for calls on these connections. */
   readonly listener: string;
@@ -92,7 +95,7 @@ export class GrpcProtocol implements Protocol {
     const output = codecFor(method.output);
     const call = (incoming: ServerUnaryCall<Message, Message> | UnreadCall, respond: sendUnaryData<Message>) => {
       const abort = new AbortController();
-      incoming.on('cancelled', () => abort.abort());
+      incoming.on('cancelled', () => abort.abort(CALL_ENDED));
       const headers = incoming.metadata.getMap() as Record<string, string>;
       const certificate = this.certificates.subjectOf(incoming);
       const context: CallContext = {

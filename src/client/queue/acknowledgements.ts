@@ -92,9 +92,19 @@ export class Acknowledgements {
 
 /** Joins the acknowledgements that differ only in their offset. */
 export function grouped(all: readonly PendingAcknowledgement[]): PendingAcknowledgement[][] {
-  const keyOf = ({ lock, outcome }: PendingAcknowledgement) =>
-    `${lock.partition} ${lock.holder} ${lock.offset < 0} ${outcome.type} ${outcome.delayMs} ${outcome.reason}`;
+  let last: { readonly pending: PendingAcknowledgement; readonly key: string } | undefined;
+  const keyOf = (pending: PendingAcknowledgement) => {
+    const { lock, outcome } = pending;
+    // Neighbours are mostly alike, and a map finds a text that it has seen much faster than an equal one.
+    if (last === undefined || outcome !== last.pending.outcome || !isSameDelivery(lock, last.pending.lock))
+      last = { pending, key: `${lock.partition} ${lock.holder} ${lock.offset < 0} ${outcome.type} ${outcome.delayMs} ${outcome.reason}` };
+    return last.key;
+  };
   return [...groupBy(all, keyOf).values()];
+}
+
+function isSameDelivery(a: LockName, b: LockName): boolean {
+  return a.partition === b.partition && a.holder === b.holder && a.offset >= 0 && b.offset >= 0;
 }
 
 export function groupToWire(group: readonly PendingAcknowledgement[]): MessageInitShape<typeof AcknowledgementSchema> {

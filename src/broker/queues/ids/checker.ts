@@ -5,8 +5,7 @@
 import { must } from '../../../base/assert.ts';
 import type { Cryptography } from '../../../base/cryptography.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { hashOf, type IdRow, RowKind } from '../../../queue/ids/id-row.ts';
-import { IdTable } from '../../../queue/ids/id-table.ts';
+import { hashOf, type IdHash, type IdRow, isSameHash, RowKind } from '../../../queue/ids/id-row.ts';
 import type { JobIds } from '../../../queue/ids/job-ids.ts';
 import { isInWindow, waitsForAll } from '../../../queue/ids/window.ts';
 import type { OpenedBatch, OpenedRecord } from '../../../record/opened-batch.ts';
@@ -38,11 +37,14 @@ interface Step {
   misplaced: number;
 }
 
+/** A small integer, which a map finds quickly. */
+const bucketOf = (hash: IdHash): number => hash[0] >>> 2;
+
 export class IdChecker {
   readonly #context: CheckerContext;
   readonly #released: () => void;
-  /** The decisions that are not committed yet. */
-  readonly #rows = new IdTable();
+  /** The decisions that are not committed yet. The rows are by {@link bucketOf} their hashes, oldest first. */
+  readonly #rows = new Map<number, IdRow[]>();
   readonly #duplicates = new Set<number>();
   #checkedTo = 0;
   #partitionCount = 0;
@@ -177,7 +179,7 @@ export class IdChecker {
     if (step.nextOffset === from) return;
     this.#checkedTo = step.nextOffset;
     const committed = () => {
-      for (const row of step.rows) this.#rows.delete(row);
+      for (const row of step.rows) this.#forget(row);
       for (const offset of step.duplicates) this.#duplicates.delete(offset);
       counts.duplicate += step.duplicates.length;
     };
@@ -194,16 +196,25 @@ export class IdChecker {
       if (id === undefined) continue;
       if (keyLength < 0 && partitionForKey(id, this.#partitionCount) !== this.#context.partition.partition) step.misplaced++;
       const hash = hashOf(id, this.#context.cryptography);
-      if (this.#takesId(this.#rows.before(hash, offset) ?? table.before(hash, offset), atMs)) {
+      const bucket = this.#rows.get(bucketOf(hash));
+      if (this.#takesId(bucket?.findLast((row) => isSameHash(row.hash, hash)) ?? table.before(hash, offset), atMs)) {
         step.duplicates.push(offset);
         this.#duplicates.add(offset);
       } else {
         const kind = Number.isFinite(record.schedule?.expiresAtMs) ? RowKind.expiring : RowKind.sent;
         const row = { hash, offset, kind, timeMs: atMs };
         step.rows.push(row);
-        this.#rows.set(row);
+        if (bucket === undefined) this.#rows.set(bucketOf(hash), [row]);
+        else bucket.push(row);
       }
     }
+  }
+
+  /** Rows commit in their order. */
+  #forget({ hash }: IdRow): void {
+    const bucket = must(this.#rows.get(bucketOf(hash)), 'an uncommitted row is known', hash);
+    bucket.shift();
+    if (bucket.length === 0) this.#rows.delete(bucketOf(hash));
   }
 
   #takesId(job: IdRow | undefined, atMs: number): boolean {
