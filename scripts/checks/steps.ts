@@ -88,6 +88,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'kill-all', commands: [`node test/jepsen-lite/kill-all.ts --kills 3 --seed ${SEED}`] },
     { name: 'upgrade', commands: ['node test/upgrade/main.ts'] },
     // Those that download and wait run beside the simulations. The shortest come last, so that none runs alone at the end.
+    // The browser's steps come long after docker, because Chromium cancels its requests when a network interface comes or goes.
     ...sharing([
       { name: 'sim', tests: { tier: 'sim', prefix: '' } },
       { name: 'docker', tests: { ...e2e('test/docker/'), isSerial: true }, needs: [docker] },
