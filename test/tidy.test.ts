@@ -325,7 +325,7 @@ describe('the house is in order', () => {
   test('the wall clock is used only for timestamps, record age, due times, clock skew reports and token expiry (hazard B20)', () => {
     const broker = [
       'broker/partition/partition.ts',
-      'broker/operations/plain-records.ts',
+      'broker/operations/produce/plain-records.ts',
       'broker/queues/dead-letter-copier.ts',
       'broker/schemas/log.ts',
       'broker/time/steady-clock.ts',
@@ -369,7 +369,7 @@ describe('the house is in order', () => {
       'admin/flows/ledger.ts',
       'admin/flows/survey.ts',
       'admin/flows/unread.ts',
-      'broker/operations/group-positions.ts',
+      'broker/operations/groups/group-positions.ts',
       'streams/task/time-bound.ts',
       'streams/task/topic-limits.ts',
       'worker/aws/keys.ts',

@@ -4,7 +4,7 @@
  */
 import { LatencyHistogram } from '../../src/base/latency-histogram.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
-import { MethodCounts } from '../../src/broker/operations/request-counts.ts';
+import { MethodCounts } from '../../src/broker/operations/health/request-counts.ts';
 import { TopicTotals } from '../../src/broker/partition/topic-totals.ts';
 import { connect } from '../../src/client/index.ts';
 import { MetricsPage } from '../../src/http/metrics.ts';

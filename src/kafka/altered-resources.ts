@@ -3,7 +3,7 @@
  * order.
  */
 import { FlotillaError } from '../base/errors.ts';
-import type { ConfigResource } from '../broker/operations/config-resources.ts';
+import type { ConfigResource } from '../broker/operations/configs/config-resources.ts';
 import type { Outcome } from '../broker/operations/outcomes.ts';
 import { type KafkaError, outcomeOf } from './errors.ts';
 import { type RequestedResource, resourceOf, withoutSettings } from './settings.ts';

@@ -1,6 +1,6 @@
 /** Kafka's broker loggers. A broker has one logger, `root`, whose level is the broker's own `flotilla.log.level`. */
 import { FlotillaError } from '../base/errors.ts';
-import type { SettingChange } from '../broker/operations/config-resources.ts';
+import type { SettingChange } from '../broker/operations/configs/config-resources.ts';
 import type { DescribedSetting } from '../broker/operations/other-brokers.ts';
 
 export const LOG_LEVEL_KEY = 'flotilla.log.level';

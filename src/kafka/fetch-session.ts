@@ -3,7 +3,7 @@
  * connection has at most one session, which ends with it. A client that reconnects gets an error and starts a new session.
  */
 import { type Environment, randomBelow } from '../base/environment.ts';
-import { WatchedPositions } from '../broker/operations/watched-positions.ts';
+import { WatchedPositions } from '../broker/operations/fetch/watched-positions.ts';
 
 const FETCH_SESSION_ID_NOT_FOUND = 70;
 const INVALID_FETCH_SESSION_EPOCH = 71;

@@ -1,7 +1,7 @@
 /** The memory that all of a broker's Kafka connections share. Responses may use as much as the requests of all protocols. */
 import { type Holder, RequestMemory, type Share } from '../base/request-memory.ts';
 import type { BrokerContext } from '../broker/operations/context.ts';
-import type { FetchMemory } from '../broker/operations/fetch.ts';
+import type { FetchMemory } from '../broker/operations/fetch/fetch.ts';
 import type { SessionSlots } from './fetch-session.ts';
 
 /** Responses shrink at the limit. At this multiple of it no records are read, and the clients that read no responses are evicted. */

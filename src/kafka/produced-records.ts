@@ -4,7 +4,7 @@
  */
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerContext } from '../broker/operations/context.ts';
-import { batchOfOldMessages } from '../broker/operations/plain-records.ts';
+import { batchOfOldMessages } from '../broker/operations/produce/plain-records.ts';
 import { BATCH_HEADER_BYTES, BATCH_MAGIC, BatchAttribute, BatchField, batchSize } from '../record/batch.ts';
 import { magicOf } from '../record/message-set.ts';
 import { CompressionCodec } from '../record/types.ts';

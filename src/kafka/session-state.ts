@@ -1,7 +1,7 @@
 /** The state that a connection keeps between requests. */
 import type { Throttle } from '../broker/access/quotas/throttle.ts';
-import type { Appends } from '../broker/operations/append.ts';
-import type { FetchMemory } from '../broker/operations/fetch.ts';
+import type { FetchMemory } from '../broker/operations/fetch/fetch.ts';
+import type { Appends } from '../broker/operations/produce/append.ts';
 import type { SessionSlots } from './fetch-session.ts';
 import type { ProducePacing } from './produce-pacing.ts';
 import type { SessionLogin } from './session-login.ts';

@@ -6,8 +6,8 @@
 import { messageOf } from '../base/errors.ts';
 import type { Caller } from '../broker/access/caller.ts';
 import { REQUEST_MS, Throttle } from '../broker/access/quotas/throttle.ts';
-import { Appends } from '../broker/operations/append.ts';
 import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
+import { Appends } from '../broker/operations/produce/append.ts';
 import { plainAddress } from '../security/address.ts';
 import { ANONYMOUS } from '../security/principal.ts';
 import { apiVersions } from './api/api-versions.ts';

@@ -1,5 +1,5 @@
 /** Settings and their resources as Kafka clients see them. */
-import type { ConfigResource } from '../broker/operations/config-resources.ts';
+import type { ConfigResource } from '../broker/operations/configs/config-resources.ts';
 import type { DescribedSetting } from '../broker/operations/other-brokers.ts';
 
 /** The source of a value (DescribeConfigsResponse.ConfigSource). Everything that a broker was started with is "static" in Kafka. */

@@ -2,7 +2,7 @@
 import { create } from '@bufbuild/protobuf';
 import { expect, test } from 'vitest';
 import { countReferences, release } from '../../src/base/counted-buffers.ts';
-import { Appends } from '../../src/broker/operations/append.ts';
+import { Appends } from '../../src/broker/operations/produce/append.ts';
 import { HotKeys } from '../../src/broker/partition/hot-keys.ts';
 import { produceHandler } from '../../src/broker/rpc/produce-stream.ts';
 import { RecordChecks } from '../../src/broker/schemas/record-checks.ts';

@@ -7,12 +7,12 @@ import { BrokerAuthorizer } from '../../src/broker/access/authorization/broker-a
 import { Logins } from '../../src/broker/access/logins/logins.ts';
 import { Quotas } from '../../src/broker/access/quotas/quotas.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
-import { Admission } from '../../src/broker/operations/admission.ts';
-import { BatchValidator } from '../../src/broker/operations/batch-validator.ts';
-import { ProduceLoad } from '../../src/broker/operations/catch-up-reads.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
-import { FetchLoad } from '../../src/broker/operations/fetch-load.ts';
-import { RequestCounts } from '../../src/broker/operations/request-counts.ts';
+import { ProduceLoad } from '../../src/broker/operations/fetch/catch-up-reads.ts';
+import { FetchLoad } from '../../src/broker/operations/fetch/fetch-load.ts';
+import { RequestCounts } from '../../src/broker/operations/health/request-counts.ts';
+import { Admission } from '../../src/broker/operations/produce/admission.ts';
+import { BatchValidator } from '../../src/broker/operations/produce/batch-validator.ts';
 import type { AssignedReplicas } from '../../src/broker/partition/assigned-replicas.ts';
 import { HotKeys } from '../../src/broker/partition/hot-keys.ts';
 import type { Partition } from '../../src/broker/partition/partition.ts';

@@ -1,6 +1,6 @@
 /** Tests how a client asks for the metadata and the offsets of topics with thousands of partitions. */
 import { expect, it } from 'vitest';
-import { MAX_LIST_OFFSETS_PARTITIONS } from '../../src/broker/operations/list-offsets.ts';
+import { MAX_LIST_OFFSETS_PARTITIONS } from '../../src/broker/operations/fetch/list-offsets.ts';
 import { PARTITIONS_PER_INTERVAL, REFRESH_INTERVAL_MS } from '../../src/client/cluster/metadata-cache.ts';
 import { Data } from '../../src/gen/flotilla/v1/data_pb.ts';
 import { FakeCluster } from './fake-cluster.ts';

@@ -4,7 +4,7 @@ import { jsonSchema } from 'flotilla/client/schemas';
 import { simulate, type TestCluster } from 'flotilla/testing';
 import { afterEach, expect, test, vi } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { BatchValidator } from '../../src/broker/operations/batch-validator.ts';
+import { BatchValidator } from '../../src/broker/operations/produce/batch-validator.ts';
 import { TICKS_PRODUCER_ID } from '../../src/broker/partition/producer-state.ts';
 import { ChangeWriter } from '../../src/broker/queues/change-writer.ts';
 import { MAX_SCHEDULES } from '../../src/broker/schedules/edits.ts';

@@ -10,9 +10,9 @@ import { SCHEMA_VALIDATION } from '../config/http.ts';
 import { checkValuesLevel } from '../config/parity-values.ts';
 import { allAddresses, controllerAddresses, controllerHint } from '../membership/controllers.ts';
 import { MetadataQuorum } from '../membership/metadata-quorum.ts';
+import { transferLeadershipOf } from '../operations/cluster/transfer-leadership.ts';
 import type { ControllerContext } from '../operations/decisions.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
-import { transferLeadershipOf } from '../operations/transfer-leadership.ts';
 import { checkSchemasLevel } from '../schemas/level.ts';
 import type { AssemblyContext } from './context.ts';
 

@@ -1,5 +1,5 @@
 /** Assembles the background work on logs: retention, compaction, scrubbing and the expiry of producers. */
-import { segmentsOfTopic } from '../operations/describe-topic.ts';
+import { segmentsOfTopic } from '../operations/topics/describe-topic.ts';
 import type { PeriodicTask } from '../time/periodic-task.ts';
 import { Cleaner } from '../upkeep/cleaner.ts';
 import { producerExpiry } from '../upkeep/producer-expiry.ts';

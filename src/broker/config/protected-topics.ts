@@ -1,6 +1,6 @@
 /**
  * The topics that hold Flotilla's own state, and what each needs to stay intact. A row here is all that a new one takes:
- * `operations/topic-guard.ts` refuses what would break the topic, and health reports what already has.
+ * `operations/topics/topic-guard.ts` refuses what would break the topic, and health reports what already has.
  */
 import { OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { SCHEMAS_LEVEL, TRANSACTIONS_LEVEL } from '../../metadata/feature-levels.ts';

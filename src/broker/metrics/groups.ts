@@ -4,8 +4,8 @@ import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
 import { type Group, sizeOf } from '../../coordinator/group/state/image.ts';
 import { numberOf, topicOf } from '../../coordinator/group/state/partition-key.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import { consumedBy, doneBeyond } from '../operations/group-positions.ts';
-import { listed } from '../operations/groups.ts';
+import { consumedBy, doneBeyond } from '../operations/groups/group-positions.ts';
+import { listed } from '../operations/groups/groups.ts';
 
 /** The number of groups per broker that get their own metrics, in name order. The rest are only counted. */
 export const MAX_GROUPS = 200;

@@ -6,7 +6,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { LatencyHistogram } from '../../base/latency-histogram.ts';
 import { RELEASE } from '../../base/release.ts';
-import { LIMITS } from '../operations/held-time.ts';
+import { LIMITS } from '../operations/produce/held-time.ts';
 import { MAX_TOPICS, OTHER_TOPICS, type TopicTotals } from '../partition/topic-totals.ts';
 import { findingCounts, findingTotals, MAX_FINDINGS } from './findings.ts';
 import { MAX_GROUPS } from './groups.ts';

@@ -16,11 +16,11 @@ import type { SchemaIds } from '../schemas/ids.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { TransactionRouter } from '../transactions/router.ts';
 import type { BeforeDeletion } from '../upkeep/retention.ts';
-import type { Admission } from './admission.ts';
-import type { BatchValidator } from './batch-validator.ts';
-import type { ProduceLoad } from './catch-up-reads.ts';
-import type { FetchLoad } from './fetch-load.ts';
-import type { RequestCounts } from './request-counts.ts';
+import type { ProduceLoad } from './fetch/catch-up-reads.ts';
+import type { FetchLoad } from './fetch/fetch-load.ts';
+import type { RequestCounts } from './health/request-counts.ts';
+import type { Admission } from './produce/admission.ts';
+import type { BatchValidator } from './produce/batch-validator.ts';
 
 export interface BrokerContext {
   /** The current configuration. Read it again on each use. */

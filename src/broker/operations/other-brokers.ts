@@ -8,8 +8,8 @@ import type { ConfigSource } from '../config/sources.ts';
 import type { SegmentSize } from '../upkeep/topic-retention.ts';
 import type { CallLimits } from './call.ts';
 import type { BrokerContext } from './context.ts';
-import type { TopicPositions } from './group-positions.ts';
-import type { LedLoad } from './led-load.ts';
+import type { TopicPositions } from './groups/group-positions.ts';
+import type { LedLoad } from './health/led-load.ts';
 
 /**
  * The other broker answers or refuses, and does not forward the request.

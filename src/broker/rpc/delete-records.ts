@@ -2,8 +2,8 @@
 import { create } from '@bufbuild/protobuf';
 import { Admin, DeleteRecordsResponseSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
-import { deleteRecords } from '../operations/delete-records.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
+import { deleteRecords } from '../operations/topics/delete-records.ts';
 import { callOf } from './call.ts';
 import { errorForClient } from './wire.ts';
 

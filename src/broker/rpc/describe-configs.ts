@@ -13,7 +13,7 @@ import {
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
 import { MAX_BATCH_BYTES } from '../config/keys.ts';
-import { type ConfigOwner, describeConfigs, describedElsewhere } from '../operations/describe-configs.ts';
+import { type ConfigOwner, describeConfigs, describedElsewhere } from '../operations/configs/describe-configs.ts';
 import type { ClusterContext, DescribedSetting } from '../operations/other-brokers.ts';
 import { callOf } from './call.ts';
 import { errorForClient } from './wire.ts';

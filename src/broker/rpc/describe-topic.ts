@@ -14,8 +14,8 @@ import {
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
-import { describeTopic } from '../operations/describe-topic.ts';
 import type { ClusterContext, LedLog, PartitionDescription } from '../operations/other-brokers.ts';
+import { describeTopic } from '../operations/topics/describe-topic.ts';
 import { SharedNotLeaderErrors } from '../partition/not-leader.ts';
 import { callOf } from './call.ts';
 import { loadFromWire, loadToWire } from './load.ts';

@@ -24,7 +24,7 @@ import { TransactionPeers } from '../../gen/flotilla/v1/transaction_peers_pb.ts'
 import { type CallContext, methodKey, type RpcService, type StreamHandler, type UnaryHandler } from '../../rpc/types.ts';
 import { BROKER } from '../../security/principal.ts';
 import { toFlotillaError } from '../operations/failures.ts';
-import { RequestCounts } from '../operations/request-counts.ts';
+import { RequestCounts } from '../operations/health/request-counts.ts';
 
 const services: readonly DescService[] = [
   Data,

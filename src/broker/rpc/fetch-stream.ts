@@ -18,10 +18,10 @@ import {
 import { type CallContext, type RpcStream, type StreamHandler, type StreamReceiver, streamHandler } from '../../rpc/types.ts';
 import { REQUEST_MS } from '../access/quotas/throttle.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import { RecordsLostError } from '../operations/losses.ts';
-import { MAX_READ_PARTITIONS, type ReadReceiver, ReadSession } from '../operations/read.ts';
-import type { Reader, ReadPosition } from '../operations/reader.ts';
-import type { MethodCounts } from '../operations/request-counts.ts';
+import { RecordsLostError } from '../operations/fetch/losses.ts';
+import { MAX_READ_PARTITIONS, type ReadReceiver, ReadSession } from '../operations/fetch/read.ts';
+import type { Reader, ReadPosition } from '../operations/fetch/reader.ts';
+import type { MethodCounts } from '../operations/health/request-counts.ts';
 import type { AbortedTransaction } from '../partition/aborted-index.ts';
 import type { TransactionalRun } from '../partition/transactional-run.ts';
 import { isolations } from './isolation.ts';

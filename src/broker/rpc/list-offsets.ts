@@ -14,7 +14,7 @@ import {
 import { type CallContext, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { Call } from '../operations/call.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import { checkOffsetQueries, listOffset } from '../operations/list-offsets.ts';
+import { checkOffsetQueries, listOffset } from '../operations/fetch/list-offsets.ts';
 import type { Isolation } from '../partition/partition.ts';
 import { callOf } from './call.ts';
 import { isolations } from './isolation.ts';

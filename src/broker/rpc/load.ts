@@ -9,7 +9,7 @@ import {
   type TopicLoad,
   TopicLoadSchema,
 } from '../../gen/flotilla/v1/load_pb.ts';
-import type { LedLoad, LoadedTopic } from '../operations/led-load.ts';
+import type { LedLoad, LoadedTopic } from '../operations/health/led-load.ts';
 
 export function loadToWire({ hotKeys, ...carried }: LedLoad): PartitionLoad {
   return create(PartitionLoadSchema, { ...carried, hotKeys: hotKeys.map((key) => create(HotKeySchema, key)) });

@@ -20,10 +20,10 @@ import {
 } from '../../gen/flotilla/v1/data_pb.ts';
 import { type CallContext, type RpcStream, type StreamHandler, type StreamReceiver, streamHandler } from '../../rpc/types.ts';
 import { REQUEST_MS } from '../access/quotas/throttle.ts';
-import { type AppendRequest, Appends, sizeOf } from '../operations/append.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import type { PlainRecord } from '../operations/plain-records.ts';
-import type { MethodCounts } from '../operations/request-counts.ts';
+import type { MethodCounts } from '../operations/health/request-counts.ts';
+import { type AppendRequest, Appends, sizeOf } from '../operations/produce/append.ts';
+import type { PlainRecord } from '../operations/produce/plain-records.ts';
 import type { Acks } from '../partition/partition.ts';
 import type { ProduceResult as Produced } from '../partition/partition-state.ts';
 import { callerOf, errorForClient } from './wire.ts';

@@ -5,7 +5,7 @@ import { topicIdFromBytes } from '../../base/ids.ts';
 import { QueuePeers, Queues } from '../../gen/flotilla/v1/queue_pb.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
 import type { BrokerOperations } from '../operations/broker-operations.ts';
-import { alterResources, describeResources } from '../operations/config-resources.ts';
+import { alterResources, describeResources } from '../operations/configs/config-resources.ts';
 import { awaitMetadata } from '../operations/decisions.ts';
 import type { QueueCommand } from '../operations/queues/commands.ts';
 import { appendDeadLetters } from '../operations/queues/dead-letter-topic.ts';

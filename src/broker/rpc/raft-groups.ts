@@ -20,7 +20,7 @@ import type { Configuration, Member, Role } from '../../raft/core/types.ts';
 import type { FollowerDescription, Membership, ReplicaDescription } from '../../raft/types.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import { type MissingReplica, type OwnReplica, OwnReplicas, type ReplicaSource } from '../operations/own-replicas.ts';
+import { type MissingReplica, type OwnReplica, OwnReplicas, type ReplicaSource } from '../operations/health/own-replicas.ts';
 import { callerOf, errorForClient } from './wire.ts';
 
 export function describeReplicasHandler(broker: BrokerContext, host: ReplicaSource): [string, UnaryHandler] {

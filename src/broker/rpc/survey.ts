@@ -2,7 +2,7 @@
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import { ledPartitions, recordTimes } from '../operations/survey.ts';
+import { ledPartitions, recordTimes } from '../operations/health/survey.ts';
 import { operationHandler } from './operation-handler.ts';
 
 export function surveyHandlers(context: BrokerContext): [string, UnaryHandler][] {

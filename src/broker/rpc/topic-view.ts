@@ -5,7 +5,7 @@ import { stateToWire } from '../../controller/wire.ts';
 import { type PartitionRecovery, PartitionRecoverySchema, type TopicMetadata } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type BrokerNode, BrokerNodeSchema, type ConfigEntry, ConfigEntrySchema } from '../../gen/flotilla/v1/common_pb.ts';
 import type { TopicImage } from '../../metadata/image.ts';
-import type { KnownBroker } from '../operations/cluster.ts';
+import type { KnownBroker } from '../operations/cluster/cluster.ts';
 import type { PartitionDescription } from '../operations/other-brokers.ts';
 
 /** Avoids `create`, which is slower than the encoding itself when there are thousands of topics. */

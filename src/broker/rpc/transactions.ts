@@ -11,7 +11,7 @@ import {
 import type { ProducerIdentity } from '../../record/marker.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import type { DescribedTransaction, ListPosition, TransactionOperations } from '../operations/transactions.ts';
+import type { DescribedTransaction, ListPosition, TransactionOperations } from '../operations/transactions/transactions.ts';
 import { operationHandler } from './operation-handler.ts';
 
 const { method } = Transactions;

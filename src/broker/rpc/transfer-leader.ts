@@ -3,8 +3,8 @@ import { create } from '@bufbuild/protobuf';
 import type { BrokerId } from '../../base/ids.ts';
 import { Admin, TransferLeaderResponseSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import { transferLeadership } from '../operations/cluster/transfer-leadership.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
-import { transferLeadership } from '../operations/transfer-leadership.ts';
 import { callOf } from './call.ts';
 import { errorForClient } from './wire.ts';
 

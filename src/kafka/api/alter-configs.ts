@@ -1,6 +1,6 @@
 /** AlterConfigs: replaces all settings of topics, groups, brokers or the cluster. This older API resets those that are not listed. */
 import { FlotillaError } from '../../base/errors.ts';
-import { replaceResources } from '../../broker/operations/config-resources.ts';
+import { replaceResources } from '../../broker/operations/configs/config-resources.ts';
 import { alteredResources, refusedResources, resourceResult } from '../altered-resources.ts';
 import { defineApi } from '../api.ts';
 import { ResourceType } from '../settings.ts';

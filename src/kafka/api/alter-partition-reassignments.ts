@@ -1,5 +1,5 @@
 /** AlterPartitionReassignments: moves partitions to other brokers. */
-import { reassignEach } from '../../broker/operations/reassign-each.ts';
+import { reassignEach } from '../../broker/operations/cluster/reassign-each.ts';
 import { defineApi } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
 import { boolean, int16, int32, string } from '../wire/primitives.ts';

@@ -1,5 +1,5 @@
 /** CreatePartitions: adds partitions to topics. Each topic has its own result. */
-import { createPartitions as create } from '../../broker/operations/create-topics.ts';
+import { createPartitions as create } from '../../broker/operations/topics/create-topics.ts';
 import { defineApi } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
 import { boolean, int16, int32, string } from '../wire/primitives.ts';

@@ -1,6 +1,6 @@
 /** CreateTopics: each topic of a request is created or refused independently. */
 import { ErrorCodes } from '../../base/errors.ts';
-import { createTopics as create } from '../../broker/operations/create-topics.ts';
+import { createTopics as create } from '../../broker/operations/topics/create-topics.ts';
 import { defineApi } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
 import { configFieldsOf } from '../settings.ts';

@@ -1,6 +1,6 @@
 /** DeleteRecords: advances the start offsets of partitions. */
 import { effectiveTopicConfig } from '../../broker/config/dynamic-config.ts';
-import { deleteRecords as deleteBefore } from '../../broker/operations/delete-records.ts';
+import { deleteRecords as deleteBefore } from '../../broker/operations/topics/delete-records.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { kafkaError, NO_ERROR } from '../errors.ts';
 import type { Written } from '../wire/codec.ts';

@@ -1,7 +1,7 @@
 /** DeleteTopics: by name, or from version 6 by id. */
 import type { TopicId } from '../../base/ids.ts';
 import type { Call } from '../../broker/operations/call.ts';
-import { deleteTopic } from '../../broker/operations/topics.ts';
+import { deleteTopic } from '../../broker/operations/topics/topics.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { kafkaError, NO_ERROR } from '../errors.ts';
 import type { Written } from '../wire/codec.ts';

@@ -1,7 +1,7 @@
 /** DescribeConfigs: the settings of topics, groups, brokers and the cluster, with the source of each value. */
 import { FlotillaError } from '../../base/errors.ts';
 import { slicesOf } from '../../base/slices.ts';
-import { describeResources } from '../../broker/operations/config-resources.ts';
+import { describeResources } from '../../broker/operations/configs/config-resources.ts';
 import type { DescribedSetting } from '../../broker/operations/other-brokers.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { asRootLogger, LOG_LEVEL_KEY } from '../broker-loggers.ts';

@@ -1,5 +1,5 @@
 /** DescribeLogDirs: the replicas on this broker's disk. */
-import { describeLogDir } from '../../broker/operations/log-dirs.ts';
+import { describeLogDir } from '../../broker/operations/health/log-dirs.ts';
 import { defineApi } from '../api.ts';
 import { NO_ERROR } from '../errors.ts';
 import { boolean, int16, int32, int64, string } from '../wire/primitives.ts';

@@ -1,6 +1,6 @@
 /** DescribeProducers: the idempotent producers that a partition remembers. */
 import { slicesOf } from '../../base/slices.ts';
-import { type ActiveProducer, activeProducers } from '../../broker/operations/active-producers.ts';
+import { type ActiveProducer, activeProducers } from '../../broker/operations/produce/active-producers.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
 import type { Written } from '../wire/codec.ts';

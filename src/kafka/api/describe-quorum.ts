@@ -1,5 +1,5 @@
 /** DescribeQuorum: the progress of controllers and brokers in the metadata log, which Kafka's clients treat as a topic. */
-import { describeQuorum as describe } from '../../broker/operations/quorum.ts';
+import { describeQuorum as describe } from '../../broker/operations/cluster/quorum.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { listenersOf } from '../brokers.ts';
 import { NO_ERROR } from '../errors.ts';

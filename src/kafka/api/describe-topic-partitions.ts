@@ -1,7 +1,7 @@
 /** DescribeTopicPartitions: a page of topics and their partitions, with a cursor for the next page. */
 import { FlotillaError } from '../../base/errors.ts';
 import { isInternal } from '../../base/internal-topics.ts';
-import { requestedTopic, visibleTopics } from '../../broker/operations/topic-names.ts';
+import { requestedTopic, visibleTopics } from '../../broker/operations/topics/topic-names.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { AUTHORIZED_OPERATIONS_OMITTED, authorizedOperations } from '../authorized-operations.ts';
 import { outcomeOf } from '../errors.ts';

@@ -1,6 +1,6 @@
 /** ElectLeaders: moves leadership back to the preferred leaders. */
 import { FlotillaError } from '../../base/errors.ts';
-import { electLeaders as elect } from '../../broker/operations/elect-leaders.ts';
+import { electLeaders as elect } from '../../broker/operations/cluster/elect-leaders.ts';
 import { defineApi } from '../api.ts';
 import { NO_ERROR, outcomeOf } from '../errors.ts';
 import { int8, int16, int32, string } from '../wire/primitives.ts';

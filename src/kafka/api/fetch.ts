@@ -1,8 +1,8 @@
 /** Fetch: returns record batches as they are stored. */
 import { type ErrorCode, ErrorCodes } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import { type Fetched, Fetches, type FetchOutcome, type FetchParams, type FetchPosition } from '../../broker/operations/fetch.ts';
-import { RecordsLostError } from '../../broker/operations/losses.ts';
+import { type Fetched, Fetches, type FetchOutcome, type FetchParams, type FetchPosition } from '../../broker/operations/fetch/fetch.ts';
+import { RecordsLostError } from '../../broker/operations/fetch/losses.ts';
 import { epochOfOffset } from '../../broker/partition/leader-epochs.ts';
 import type { Isolation, Partition } from '../../broker/partition/partition.ts';
 import { emptyBatch } from '../../record/batch.ts';

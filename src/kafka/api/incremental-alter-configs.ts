@@ -1,6 +1,6 @@
 /** IncrementalAlterConfigs: changes some settings of topics, groups, brokers or the cluster, and keeps the others. */
 import { FlotillaError } from '../../base/errors.ts';
-import { alterResources, type SettingChange } from '../../broker/operations/config-resources.ts';
+import { alterResources, type SettingChange } from '../../broker/operations/configs/config-resources.ts';
 import { alteredResources, refusedResources, resourceResult } from '../altered-resources.ts';
 import { defineApi } from '../api.ts';
 import { asLevelChange } from '../broker-loggers.ts';

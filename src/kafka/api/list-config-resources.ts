@@ -2,7 +2,7 @@
  * ListConfigResources: the resources that have settings. Version 0 lists only client metrics subscriptions, which Flotilla does not have.
  */
 import { FlotillaError } from '../../base/errors.ts';
-import { visibleTopics } from '../../broker/operations/topic-names.ts';
+import { visibleTopics } from '../../broker/operations/topics/topic-names.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { liveBrokers } from '../brokers.ts';
 import { ResourceType } from '../settings.ts';

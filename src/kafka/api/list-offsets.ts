@@ -1,5 +1,5 @@
 /** ListOffsets: where a partition starts and ends, and the offset for a time. */
-import { listOffset } from '../../broker/operations/list-offsets.ts';
+import { listOffset } from '../../broker/operations/fetch/list-offsets.ts';
 import { epochOfOffset } from '../../broker/partition/leader-epochs.ts';
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../broker/partition/partition.ts';
 import { defineApi, type KafkaCall } from '../api.ts';

@@ -1,5 +1,5 @@
 /** ListPartitionReassignments: the partitions that are moving to other brokers. */
-import { listReassignments, type OngoingReassignment } from '../../broker/operations/cluster.ts';
+import { listReassignments, type OngoingReassignment } from '../../broker/operations/cluster/cluster.ts';
 import { defineApi } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
 import { int16, int32, string } from '../wire/primitives.ts';

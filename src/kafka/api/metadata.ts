@@ -2,9 +2,9 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { isInternal } from '../../base/internal-topics.ts';
-import { autoCreateTopics } from '../../broker/operations/auto-create.ts';
-import { requestedTopic, visibleTopics } from '../../broker/operations/topic-names.ts';
-import { type NamedTopic, topicNamed } from '../../broker/operations/topics.ts';
+import { autoCreateTopics } from '../../broker/operations/topics/auto-create.ts';
+import { requestedTopic, visibleTopics } from '../../broker/operations/topics/topic-names.ts';
+import { type NamedTopic, topicNamed } from '../../broker/operations/topics/topics.ts';
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { AUTHORIZED_OPERATIONS_OMITTED, authorizedOperations, clusterOperations } from '../authorized-operations.ts';

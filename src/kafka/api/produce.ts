@@ -4,7 +4,7 @@ import { release } from '../../base/counted-buffers.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { topicTarget } from '../../broker/access/authorization/broker-authorizer.ts';
-import type { AppendRequest } from '../../broker/operations/append.ts';
+import type { AppendRequest } from '../../broker/operations/produce/append.ts';
 import type { Acks } from '../../broker/partition/partition.ts';
 import { RefusedRecordsError } from '../../broker/partition/refused-records.ts';
 import { defineApi, type KafkaCall, UnansweredRequestError } from '../api.ts';

@@ -3,7 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import { readableBytes } from '../../broker/access/quotas/throttle.ts';
-import { MAX_FETCH_BYTES, MEMORY_CHECK_MS, SHORT_FETCH_BYTES } from '../../broker/operations/fetch.ts';
+import { MAX_FETCH_BYTES, MEMORY_CHECK_MS, SHORT_FETCH_BYTES } from '../../broker/operations/fetch/fetch.ts';
 import type { Delivery, Queue, QueuePartition, Worker } from '../../broker/operations/queues/deliveries.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { leaderIdAndEpoch, NamedLeaders, nodeEndpoints } from '../leaders.ts';

@@ -1,6 +1,6 @@
 /** UnregisterBroker: removes a broker permanently. Its replicas are moved first, so the removal completes some time after the response. */
 import type { BrokerId } from '../../base/ids.ts';
-import { operate } from '../../broker/operations/cluster.ts';
+import { operate } from '../../broker/operations/cluster/cluster.ts';
 import { defineApi } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
 import { int16, int32, string } from '../wire/primitives.ts';

@@ -1,6 +1,6 @@
 /** UpdateFeatures: raises the cluster's feature level. The other features follow it. */
 import { FlotillaError } from '../../base/errors.ts';
-import { operate } from '../../broker/operations/cluster.ts';
+import { operate } from '../../broker/operations/cluster/cluster.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
 import { CLUSTER_FEATURE, featuresOf } from '../features.ts';

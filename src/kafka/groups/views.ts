@@ -1,6 +1,6 @@
 /** Groups as Kafka clients see them. */
 
-import type { ListedGroup } from '../../broker/operations/groups.ts';
+import type { ListedGroup } from '../../broker/operations/groups/groups.ts';
 import type { ShareGroup } from '../../broker/operations/queues/share-groups.ts';
 
 export type GroupType = 'classic' | 'consumer';

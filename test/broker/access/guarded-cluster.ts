@@ -4,7 +4,7 @@ import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
 import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
 import { createAcls, deleteAcls } from '../../../src/broker/operations/security/acls.ts';
-import { createTopic } from '../../../src/broker/operations/topics.ts';
+import { createTopic } from '../../../src/broker/operations/topics/topics.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { saslAuthenticate } from '../../../src/kafka/api/sasl-authenticate.ts';
 import { saslHandshake } from '../../../src/kafka/api/sasl-handshake.ts';

@@ -3,7 +3,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import { createAcls, deleteAcls } from '../../../src/broker/operations/security/acls.ts';
 import { alterUsers, type UserChange } from '../../../src/broker/operations/security/users.ts';
-import { createTopic } from '../../../src/broker/operations/topics.ts';
+import { createTopic } from '../../../src/broker/operations/topics/topics.ts';
 import { applyRecords } from '../../../src/metadata/apply.ts';
 import type { MetadataStore } from '../../../src/metadata/view.ts';
 import { CLOSED, ClosedCluster, SECRET, type Settings } from './closed-cluster.ts';

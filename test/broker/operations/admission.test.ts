@@ -10,7 +10,7 @@ import {
   STUCK_MS,
   TURN_MS,
   TURN_WORK,
-} from '../../../src/broker/operations/admission.ts';
+} from '../../../src/broker/operations/produce/admission.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
 
 const MIB = 1 << 20;

@@ -1,6 +1,6 @@
 /** Tests the in-flight accounting of one connection. Every batch that is counted is released again, whatever its outcome. */
 import { beforeEach, expect, it } from 'vitest';
-import { type AppendRequest, Appends } from '../../../src/broker/operations/append.ts';
+import { type AppendRequest, Appends } from '../../../src/broker/operations/produce/append.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import type { AddOrVerifyPartition } from '../../../src/coordinator/transaction/participant.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { autoCreateTopics } from '../../../src/broker/operations/auto-create.ts';
-import { operate } from '../../../src/broker/operations/cluster.ts';
+import { operate } from '../../../src/broker/operations/cluster/cluster.ts';
+import { autoCreateTopics } from '../../../src/broker/operations/topics/auto-create.ts';
 import { codeOf, OperationsWorld } from './operations-world.ts';
 
 let world: OperationsWorld;

@@ -9,7 +9,7 @@ import {
   INLINE_DECOMPRESSED_BYTES,
   INLINE_MS,
   INLINE_RECORDS,
-} from '../../../src/broker/operations/batch-validator.ts';
+} from '../../../src/broker/operations/produce/batch-validator.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { decodeBatch } from '../../../src/record/batch.ts';
 import { inlineCompute } from '../../../src/record/cleaning.ts';

@@ -1,6 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { topicIdToBytes } from '../../../src/base/ids.ts';
+import type { BrokerContext } from '../../../src/broker/operations/context.ts';
 import {
   bytesBehind,
   CatchUpReads,
@@ -11,8 +12,7 @@ import {
   ProduceLoad,
   RETRY_INTERVAL_MS,
   SHARE_OF_PRODUCED,
-} from '../../../src/broker/operations/catch-up-reads.ts';
-import type { BrokerContext } from '../../../src/broker/operations/context.ts';
+} from '../../../src/broker/operations/fetch/catch-up-reads.ts';
 import { fetchHandler } from '../../../src/broker/rpc/fetch-stream.ts';
 import { produceHandler } from '../../../src/broker/rpc/produce-stream.ts';
 import {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { knownBrokers } from '../../../src/broker/operations/cluster.ts';
+import { knownBrokers } from '../../../src/broker/operations/cluster/cluster.ts';
 import type { BrokerRegistration } from '../../../src/metadata/image.ts';
 
 it('a client gets the addresses for its own listener, and the peer address of controller-only nodes', () => {

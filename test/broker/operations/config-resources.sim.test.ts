@@ -6,7 +6,7 @@ import {
   describeResources,
   replaceResources,
   type SettingChange,
-} from '../../../src/broker/operations/config-resources.ts';
+} from '../../../src/broker/operations/configs/config-resources.ts';
 import { codeOf, OperationsWorld, outcomeText } from './operations-world.ts';
 
 let world: OperationsWorld;

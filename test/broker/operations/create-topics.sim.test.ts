@@ -4,7 +4,7 @@ import {
   createTopics,
   type PartitionsToCreate,
   type TopicToCreate,
-} from '../../../src/broker/operations/create-topics.ts';
+} from '../../../src/broker/operations/topics/create-topics.ts';
 import { codeOf, OperationsWorld, outcomeText } from './operations-world.ts';
 
 let world: OperationsWorld;

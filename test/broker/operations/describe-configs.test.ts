@@ -3,7 +3,7 @@ import { silentLogger } from '../../../src/base/environment.ts';
 import { loadConfig } from '../../../src/broker/config/config.ts';
 import { DynamicConfig } from '../../../src/broker/config/dynamic-config.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
-import { type ConfigOwner, describeConfigs } from '../../../src/broker/operations/describe-configs.ts';
+import { type ConfigOwner, describeConfigs } from '../../../src/broker/operations/configs/describe-configs.ts';
 import { topicId } from '../fake-replica.ts';
 import { call, forwarded, id, oneOfThree } from './one-of-three.ts';
 

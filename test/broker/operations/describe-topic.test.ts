@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { describeTopic, highWatermarks, segmentsOfTopic } from '../../../src/broker/operations/describe-topic.ts';
 import type { OtherBrokers, PartitionDescription } from '../../../src/broker/operations/other-brokers.ts';
+import { describeTopic, highWatermarks, segmentsOfTopic } from '../../../src/broker/operations/topics/describe-topic.ts';
 import { call, forwarded, id, oneOfThree } from './one-of-three.ts';
 
 const rates = { producedBytes: 1, producedRecords: 1, fetchedBytes: 0, fetchedRecords: 0, requests: 0 };

@@ -1,8 +1,8 @@
 /** Tests reading partitions on request (fetch.ts). */
 import { beforeEach, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { OLD_DATA_BYTES, RETRY_INTERVAL_MS } from '../../../src/broker/operations/catch-up-reads.ts';
 import type { BrokerContext } from '../../../src/broker/operations/context.ts';
+import { OLD_DATA_BYTES, RETRY_INTERVAL_MS } from '../../../src/broker/operations/fetch/catch-up-reads.ts';
 import {
   type Fetched,
   Fetches,
@@ -11,7 +11,7 @@ import {
   type FetchPosition,
   MEMORY_CHECK_MS,
   SHORT_FETCH_BYTES,
-} from '../../../src/broker/operations/fetch.ts';
+} from '../../../src/broker/operations/fetch/fetch.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { batch, openPartition } from '../batches.ts';
 import { FakeReplica, topicId } from '../fake-replica.ts';

@@ -4,8 +4,8 @@
  */
 import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { deleteRecords } from '../../../src/broker/operations/delete-records.ts';
-import { transferLeadership } from '../../../src/broker/operations/transfer-leadership.ts';
+import { transferLeadership } from '../../../src/broker/operations/cluster/transfer-leadership.ts';
+import { deleteRecords } from '../../../src/broker/operations/topics/delete-records.ts';
 import { call, forwarded, id, type LedHere, oneOfThree } from './one-of-three.ts';
 
 const asked: unknown[] = [];

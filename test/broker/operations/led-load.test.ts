@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { leaderLoad, MAX_WEIGHTS } from '../../../src/broker/membership/leader-load.ts';
-import { BUSIEST_PARTITIONS, loadedTopics, MAX_LOADED_TOPICS } from '../../../src/broker/operations/led-load.ts';
+import { BUSIEST_PARTITIONS, loadedTopics, MAX_LOADED_TOPICS } from '../../../src/broker/operations/health/led-load.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 
 const hotKeys = { of: () => [] };

@@ -1,6 +1,6 @@
 /** Checks that consumers with a rack read from a replica on that rack (KIP-392). Three simulated brokers are on racks a, b and c. */
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { RECHECK_INTERVAL_MS, STAY_MS } from '../../../src/broker/operations/nearest-replica.ts';
+import { RECHECK_INTERVAL_MS, STAY_MS } from '../../../src/broker/operations/fetch/nearest-replica.ts';
 import type { Consumer } from '../../../src/client/consumer/consumer.ts';
 import type { Producer } from '../../../src/client/producer/producer.ts';
 import type { FetchResponse } from '../../../src/gen/flotilla/v1/data_pb.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { ControllerContext } from '../../../src/broker/operations/decisions.ts';
-import { BLOCK, ProducerIds } from '../../../src/broker/operations/producer-ids.ts';
+import { BLOCK, ProducerIds } from '../../../src/broker/operations/produce/producer-ids.ts';
 import { contextOf } from '../handlers.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
 

@@ -10,7 +10,7 @@ import {
   type RedirectableReader,
   STAY_MS,
   selectReadReplica,
-} from '../../../src/broker/operations/nearest-replica.ts';
+} from '../../../src/broker/operations/fetch/nearest-replica.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { fetchHandler } from '../../../src/broker/rpc/fetch-stream.ts';
 import { type FetchRequest, FetchRequestSchema, type FetchResponse } from '../../../src/gen/flotilla/v1/data_pb.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { METADATA_GROUP } from '../../../src/base/ids.ts';
 import type { BrokerContext } from '../../../src/broker/operations/context.ts';
-import { recoveredAlone, replicaHealth } from '../../../src/broker/operations/replica-health.ts';
+import { recoveredAlone, replicaHealth } from '../../../src/broker/operations/health/replica-health.ts';
 import type { MetadataImage } from '../../../src/metadata/image.ts';
 
 const voters = [1, 2, 3].map((brokerId) => ({ brokerId }));

@@ -1,12 +1,12 @@
 /** Tests the operations that Kafka's command-line tools use. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { activeProducers } from '../../../src/broker/operations/active-producers.ts';
-import { createTopics } from '../../../src/broker/operations/create-topics.ts';
-import { electLeaders } from '../../../src/broker/operations/elect-leaders.ts';
-import { describeLogDir } from '../../../src/broker/operations/log-dirs.ts';
+import { electLeaders } from '../../../src/broker/operations/cluster/elect-leaders.ts';
+import { describeQuorum } from '../../../src/broker/operations/cluster/quorum.ts';
+import { type PartitionToReassign, reassignEach } from '../../../src/broker/operations/cluster/reassign-each.ts';
+import { describeLogDir } from '../../../src/broker/operations/health/log-dirs.ts';
 import type { PartitionName } from '../../../src/broker/operations/outcomes.ts';
-import { describeQuorum } from '../../../src/broker/operations/quorum.ts';
-import { type PartitionToReassign, reassignEach } from '../../../src/broker/operations/reassign-each.ts';
+import { activeProducers } from '../../../src/broker/operations/produce/active-producers.ts';
+import { createTopics } from '../../../src/broker/operations/topics/create-topics.ts';
 import { call, oneOfThree } from './one-of-three.ts';
 import { codeOf, OperationsWorld, outcomeText } from './operations-world.ts';
 

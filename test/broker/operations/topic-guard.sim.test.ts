@@ -2,11 +2,11 @@
 import { create } from '@bufbuild/protobuf';
 import { expect, test } from 'vitest';
 import type { TopicId } from '../../../src/base/ids.ts';
-import { autoCreateTopics } from '../../../src/broker/operations/auto-create.ts';
 import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
-import { operate } from '../../../src/broker/operations/cluster.ts';
-import { alterResources, replaceResources } from '../../../src/broker/operations/config-resources.ts';
-import { createPartitions, createTopics } from '../../../src/broker/operations/create-topics.ts';
+import { operate } from '../../../src/broker/operations/cluster/cluster.ts';
+import { alterResources, replaceResources } from '../../../src/broker/operations/configs/config-resources.ts';
+import { autoCreateTopics } from '../../../src/broker/operations/topics/auto-create.ts';
+import { createPartitions, createTopics } from '../../../src/broker/operations/topics/create-topics.ts';
 import { Admin, DeleteTopicRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { hostOf } from '../../../src/testing/world/cluster.ts';
 import { anonymousCall, recordSchema, requestRegistry } from '../schemas/schema-world.ts';

@@ -4,7 +4,7 @@ import { create } from '@bufbuild/protobuf';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ErrorCodes, FlotillaError } from '../../../src/base/errors.ts';
 import { type BrokerId, type DirectoryId, type ReplicaId, topicIdToBytes } from '../../../src/base/ids.ts';
-import { MAX_CONCURRENT_READS, MAX_READ_PARTITIONS } from '../../../src/broker/operations/read.ts';
+import { MAX_CONCURRENT_READS, MAX_READ_PARTITIONS } from '../../../src/broker/operations/fetch/read.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { fetchHandler, MAX_RESULTS_HELD } from '../../../src/broker/rpc/fetch-stream.ts';
 import { type FetchRequest, FetchRequestSchema, type FetchResponse } from '../../../src/gen/flotilla/v1/data_pb.ts';

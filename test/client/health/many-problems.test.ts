@@ -2,7 +2,7 @@
 import { create } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import type { TopicId } from '../../../src/base/ids.ts';
-import type { ProblemKind, ReplicaHealth } from '../../../src/broker/operations/replica-health.ts';
+import type { ProblemKind, ReplicaHealth } from '../../../src/broker/operations/health/replica-health.ts';
 import { addProblems } from '../../../src/broker/rpc/health.ts';
 import { assessHealth } from '../../../src/client/health/health.ts';
 import type { BrokerReport } from '../../../src/client/health/reports.ts';

@@ -16,11 +16,11 @@ import { BROKER } from '../../../security/principal.ts';
 import type { Partition } from '../../partition/partition.ts';
 import { within } from '../../time/deadline.ts';
 import type { CallLimits } from '../call.ts';
-import { positionsOf } from '../group-positions.ts';
-import type { GroupOperations } from '../groups.ts';
+import { positionsOf } from '../groups/group-positions.ts';
+import type { GroupOperations } from '../groups/groups.ts';
+import { nextBatch } from '../health/survey.ts';
 import type { ClusterContext, GroupOffsets } from '../other-brokers.ts';
 import type { ShareGroupOperations } from '../queues/share-groups.ts';
-import { nextBatch } from '../survey.ts';
 import type { FlowOperations } from './flows.ts';
 
 /** A deletion frees the disk, so it waits no longer than this for the coordinators, or for the record of its losses. */

@@ -10,7 +10,7 @@ import type { HeldLock } from '../../queues/locks.ts';
 import type { Outcome, Queue } from '../../queues/queue.ts';
 import type { AcquireRequest, Delivery } from '../../queues/selection.ts';
 import { failureOf } from '../failures.ts';
-import { checkNamedGroup } from '../group-input.ts';
+import { checkNamedGroup } from '../groups/group-input.ts';
 import { type CommandContext, runAtLeaders } from './commands.ts';
 import { checkQueuesLevel } from './level.ts';
 

@@ -7,7 +7,7 @@ import type { QueueContext } from '../../queues/context.ts';
 import { type DelayedJobs, type DelayedQuery, delayedJobs } from '../../queues/delayed-jobs.ts';
 import { type ChangedJob, cancelJob, type DescribedJob, describeJob, rescheduleJob } from '../../queues/ids/jobs.ts';
 import { type Call, withCallTimeout } from '../call.ts';
-import { checkNamedGroup } from '../group-input.ts';
+import { checkNamedGroup } from '../groups/group-input.ts';
 import type { CommandContext } from './commands.ts';
 import { checkJobsLevel, checkQueuesLevel } from './level.ts';
 

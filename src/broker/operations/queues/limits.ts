@@ -17,7 +17,7 @@ import { type Call, withCallTimeout } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
 import { awaitMetadata } from '../decisions.ts';
 import { failureOf } from '../failures.ts';
-import { checkNamedGroup } from '../group-input.ts';
+import { checkNamedGroup } from '../groups/group-input.ts';
 import { findLeader } from '../leaders.ts';
 import { checkJobsLevel } from './level.ts';
 

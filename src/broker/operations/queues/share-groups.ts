@@ -15,7 +15,7 @@ import type { GroupCoordinators } from '../../groups/coordinators.ts';
 import { type Call, withCallTimeout } from '../call.ts';
 import type { ControllerContext } from '../decisions.ts';
 import { failureOf } from '../failures.ts';
-import { checkedSubscription, checkNamedGroup, MAX_NAME_LENGTH } from '../group-input.ts';
+import { checkedSubscription, checkNamedGroup, MAX_NAME_LENGTH } from '../groups/group-input.ts';
 import { type CommandContext, type CommandResult, type QueueCommand, runAtLeaders } from './commands.ts';
 import { MAX_HOLDER_LENGTH } from './deliveries.ts';
 import { ISOLATION, isolationEpochOf, removeIsolation, storeReadCommitted } from './isolation.ts';

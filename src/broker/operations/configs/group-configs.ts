@@ -1,0 +1,32 @@
+/** The settings of single groups. config-resources.ts describes and changes them. */
+
+import { FlotillaError } from '../../../base/errors.ts';
+import type { SetGroupConfigs } from '../../../controller/types.ts';
+import { groupConfigWith, validateGroupSettings } from '../../config/group-settings.ts';
+import type { GroupConfig } from '../../config/groups.ts';
+import { limitKeys } from '../../config/queue-limits.ts';
+import type { BrokerContext } from '../context.ts';
+import { checkGroupId } from '../groups/group-input.ts';
+import { DEAD_LETTER_TOPIC } from '../queues/dead-letter-rights.ts';
+import { deadLetterTopic } from '../queues/dead-letter-topic.ts';
+import { checkJobsLevel } from '../queues/level.ts';
+
+/** The settings that apply to the group now. */
+export function configOfGroup({ config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>, groupId: string): GroupConfig {
+  return groupConfigWith(config.groups, metadata.image.groupConfigs.get(groupId));
+}
+
+/** Errors: INVALID_REQUEST, INVALID_GROUP_ID. */
+export function checkConfiguredGroup(groupId: string): void {
+  if (groupId === '') throw new FlotillaError('INVALID_REQUEST', 'The name of the group is empty. Use broker settings for all groups.');
+  checkGroupId(groupId);
+}
+
+/** Errors: INVALID_REQUEST, INVALID_GROUP_ID, INVALID_CONFIG. */
+export function checkGroupConfigs({ config, metadata }: BrokerContext, { groupId, configs, before }: SetGroupConfigs): void {
+  checkConfiguredGroup(groupId);
+  validateGroupSettings(new Map(Object.entries(configs)), new Map(Object.entries(before)), config.groups, config.queues);
+  if (limitKeys.some(({ key }) => configs[key] !== undefined)) checkJobsLevel({ metadata }, 'Limits of queues');
+  const topic = configs[DEAD_LETTER_TOPIC]?.trim();
+  if (topic && configs[DEAD_LETTER_TOPIC] !== before[DEAD_LETTER_TOPIC]) deadLetterTopic({ config, metadata }, topic);
+}

@@ -1,0 +1,144 @@
+/**
+ * Treats reads of old data as background work. While producers wait for this broker, each fetch stream gets a limited share for such reads.
+ * Otherwise they run at full speed. The limit is in bytes, not in time, because most of a read's cost falls elsewhere: in the kernel, on
+ * the network and in the consumer.
+ *
+ * Each stream has its own share, which exceeds the produce rate on this broker. A lagging reader therefore always catches up, however many
+ * readers there are.
+ */
+import type { Environment, Timer } from '../../../base/environment.ts';
+import type { PartitionLog } from '../../../storage/types.ts';
+
+/**
+ * A reader this far behind the end of its partition reads old data. Newer data is shared with other readers and is in memory, in the tail
+ * or the page cache.
+ */
+export const OLD_DATA_BYTES = 32 << 20;
+
+/** A stream may read this many bytes of old data for each byte that producers write to this broker. */
+export const SHARE_OF_PRODUCED = 1.25;
+
+/** An additional allowance, because producers may be waiting for a stalled disk. */
+export const FLOOR_BYTES_PER_MS = 2048;
+
+/** The maximum unused allowance that can be saved for later. */
+export const MAX_ALLOWANCE_BYTES = 1 << 20;
+
+/** Reads that run while no producer waits also count, up to this debt. Even under load there are many short gaps between batches. */
+export const MAX_DEBT_BYTES = 16 << 20;
+
+/** How often waiting readers try again. */
+export const RETRY_INTERVAL_MS = 10;
+
+/** The produce load on this broker. */
+export class ProduceLoad {
+  #bytes = 0;
+  #pendingBytes = 0;
+  #batches = 0;
+
+  /** The total bytes of all batches received. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  /** The bytes of unanswered batches. */
+  get pendingBytes(): number {
+    return this.#pendingBytes;
+  }
+
+  /** The number of unanswered batches. */
+  get batches(): number {
+    return this.#batches;
+  }
+
+  /** True if a producer is waiting for a response. */
+  get hasInFlight(): boolean {
+    return this.#batches > 0;
+  }
+
+  began(bytes: number): void {
+    this.#bytes += bytes;
+    this.#pendingBytes += bytes;
+    this.#batches++;
+  }
+
+  /** Records that a batch of this size was answered. */
+  ended(bytes: number): void {
+    this.#pendingBytes -= bytes;
+    this.#batches--;
+  }
+}
+
+/** Estimates how many bytes a reader is behind the end of its log, assuming that all records have the same size. */
+export function bytesBehind(log: Pick<PartitionLog, 'logStartOffset' | 'nextOffset' | 'sizeBytes'>, offset: number): number {
+  return (log.sizeBytes * (log.nextOffset - offset)) / Math.max(1, log.nextOffset - log.logStartOffset);
+}
+
+/** The share of one stream, and the readers that are waiting for it. */
+export class CatchUpReads<R> {
+  readonly #environment: Environment;
+  readonly #load: ProduceLoad;
+  readonly #resume: (readers: Iterable<R>) => void;
+  #waiting = new Set<R>();
+  #timer: Timer | undefined;
+  /** The bytes that may be read. Negative if the stream has read ahead of its share. */
+  #allowance = 0;
+  #countedBytes: number;
+  #countedMs: number;
+
+  constructor(environment: Environment, load: ProduceLoad, resume: (readers: Iterable<R>) => void) {
+    this.#environment = environment;
+    this.#load = load;
+    this.#resume = resume;
+    this.#countedBytes = load.bytes;
+    this.#countedMs = environment.monotonicMs();
+  }
+
+  /**
+   * Reports whether a read of this size may start, which is always true if no producer is waiting. Otherwise, the reader is queued and
+   * resumed later.
+   */
+  begin(reader: R, bytes: number): boolean {
+    this.#refill();
+    if (this.#load.hasInFlight && this.#allowance <= 0) {
+      this.#wait(reader);
+      return false;
+    }
+    this.#allowance = Math.max(-MAX_DEBT_BYTES, this.#allowance - bytes);
+    return true;
+  }
+
+  /** Returns the bytes that a read did not use. */
+  refund(bytes: number): void {
+    this.#allowance = Math.min(MAX_ALLOWANCE_BYTES, this.#allowance + bytes);
+  }
+
+  /** Removes the reader from the waiting set. */
+  remove(reader: R): void {
+    this.#waiting.delete(reader);
+  }
+
+  close(): void {
+    this.#timer?.cancel();
+    this.#waiting.clear();
+  }
+
+  #refill(): void {
+    const nowMs = this.#environment.monotonicMs();
+    const { bytes } = this.#load;
+    const earned = (bytes - this.#countedBytes) * SHARE_OF_PRODUCED + (nowMs - this.#countedMs) * FLOOR_BYTES_PER_MS;
+    this.#allowance = Math.min(MAX_ALLOWANCE_BYTES, this.#allowance + earned);
+    this.#countedBytes = bytes;
+    this.#countedMs = nowMs;
+  }
+
+  #wait(reader: R): void {
+    this.#waiting.add(reader);
+    this.#timer ??= this.#environment.after(RETRY_INTERVAL_MS, () => {
+      this.#timer = undefined;
+      const readers = this.#waiting;
+      this.#waiting = new Set();
+      this.#resume(readers);
+    });
+  }
+}

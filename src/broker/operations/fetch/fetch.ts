@@ -1,0 +1,444 @@
+/**
+ * Kafka-style fetching: the caller sends a request each time, and waits a limited time for a minimum number of bytes. It reads the same
+ * data as a {@link ReadSession}, which continues on its own. Commits wake the waiting fetches, so there is no polling.
+ */
+
+import { FlotillaError } from '../../../base/errors.ts';
+import type { BrokerId, TopicId } from '../../../base/ids.ts';
+import { topicTarget } from '../../access/authorization/broker-authorizer.ts';
+import type { Caller } from '../../access/caller.ts';
+import { readableBytes, Throttle } from '../../access/quotas/throttle.ts';
+import type { AbortedTransaction } from '../../partition/aborted-index.ts';
+import type { Isolation, Partition } from '../../partition/partition.ts';
+import { abortedInBoth, type TransactionalRun } from '../../partition/transactional-run.ts';
+import type { BrokerContext } from '../context.ts';
+import { bytesBehind, CatchUpReads, OLD_DATA_BYTES } from './catch-up-reads.ts';
+import { checkLosses } from './losses.ts';
+import { selectReadReplica } from './nearest-replica.ts';
+import { MAX_PARTITION_BYTES } from './read.ts';
+import type { WatchedPositions } from './watched-positions.ts';
+
+/** The maximum size of a response, unless its first batch is larger. */
+export const MAX_FETCH_BYTES = 16 * 1024 * 1024;
+/** The size of a response while the broker is short of memory. */
+export const SHORT_FETCH_BYTES = 256 * 1024;
+/** How often a fetch looks for memory while there is none. */
+export const MEMORY_CHECK_MS = 100;
+/** About what a fetch costs after a wait: for itself, and for each of its partitions. */
+const RESUME_MS = 0.1;
+const RESUME_PARTITION_MS = 0.003;
+
+/** The memory that the fetches of many connections share. */
+export interface FetchMemory {
+  /** `short`: responses should be small. `none`: nothing more may be read. */
+  readonly room: 'ample' | 'short' | 'none';
+  /** Counts bytes from the start of their read until their release. A negative number gives them back. */
+  add(bytes: number): void;
+}
+
+const UNLIMITED: FetchMemory = { room: 'ample', add() {} };
+
+export interface FetchPosition {
+  /** The topic's id or name. */
+  readonly topic: TopicId | { readonly name: string };
+  readonly partition: number;
+  /** The offset of the next record. */
+  readonly offset: number;
+  readonly maxBytes: number;
+  /** The leader epoch that the caller knows. Not checked if 0 or less. */
+  readonly leaderEpoch: number;
+  /** The leader epoch of the last record that the caller read. Unknown if 0 or less. */
+  readonly lastFetchedEpoch: number;
+}
+
+export interface FetchParams {
+  readonly caller: Caller;
+  readonly maxWaitMs: number;
+  /** The number of bytes that the caller waits for. */
+  readonly minBytes: number;
+  readonly maxBytes: number;
+  readonly isolation: Isolation;
+  /** The caller's rack. The caller is redirected to a replica in that rack. Empty if unknown. */
+  readonly rack: string;
+  /** The caller reads only from leaders. */
+  readonly leaderOnly: boolean;
+  /** Aborts when the caller stops waiting. The fetch then returns the data that it has. */
+  readonly signal: AbortSignal;
+  /** Default: unlimited. */
+  readonly memory?: FetchMemory | undefined;
+  /** Called after each wait, with about the time that the fetch needs to go on. It goes on when a returned promise resolves. */
+  readonly untilTurn?: (estimatedMs: number) => Promise<void> | undefined;
+}
+
+/** The result for one partition. */
+export interface Fetched<P extends FetchPosition = FetchPosition> {
+  readonly position: P;
+  /** Undefined if this broker does not have the partition. */
+  readonly partition: Partition | undefined;
+  /** Complete, consecutive batches, starting with the batch that contains the offset. */
+  readonly chunks: readonly Uint8Array[];
+  readonly bytes: number;
+  /** The offset after the returned batches. */
+  readonly nextOffset: number;
+  /** For read_committed: the aborted transactions among the batches, sorted by first offset. */
+  readonly aborted: readonly AbortedTransaction[];
+  /** The broker from which the caller should read this partition from now on. */
+  readonly readElsewhere: BrokerId | undefined;
+  readonly error: unknown;
+}
+
+export interface FetchOutcome<P extends FetchPosition> {
+  readonly partitions: readonly Fetched<P>[];
+  /** Lets the watched positions with nothing new rest. Call it in the same task that reads the partitions' offsets for the response. */
+  readonly rest: () => void;
+  /** Call it when the chunks are no longer used. */
+  readonly release: () => void;
+}
+
+const NONE_ABORTED: readonly AbortedTransaction[] = [];
+
+/** The state of one partition during a fetch. */
+class Fetching<P extends FetchPosition> implements Fetched<P> {
+  readonly position: P;
+  readonly chunks: Uint8Array[] = [];
+  partition: Partition | undefined;
+  bytes = 0;
+  aborted = NONE_ABORTED;
+  nextOffset: number;
+  readElsewhere: BrokerId | undefined;
+  error: unknown;
+  /** The next batch does not fit in this response. */
+  isFull = false;
+
+  constructor(position: P) {
+    this.position = position;
+    this.nextOffset = position.offset;
+  }
+
+  get left(): number {
+    return this.isFull ? 0 : Math.min(Math.max(1, this.position.maxBytes), MAX_PARTITION_BYTES) - this.bytes;
+  }
+
+  take({ chunks, bytes, nextOffset, aborted }: TransactionalRun): void {
+    if (aborted !== undefined) this.aborted = abortedInBoth(this.aborted, aborted);
+    this.chunks.push(...chunks);
+    this.bytes += bytes;
+    this.nextOffset = nextOffset;
+  }
+}
+
+/** The fetches of one connection. */
+export class Fetches {
+  readonly #context: BrokerContext;
+  readonly #throttle: Throttle;
+  readonly #catchUpReads: CatchUpReads<() => void>;
+
+  /** `throttle` counts the bytes read. The connection must not fetch more while it is throttled. */
+  constructor(context: BrokerContext, throttle = new Throttle(context)) {
+    this.#context = context;
+    this.#throttle = throttle;
+    this.#catchUpReads = new CatchUpReads(context.environment, context.produceLoad, (wakes) => {
+      for (const wake of wakes) wake();
+    });
+  }
+
+  /**
+   * Reads the partitions in order. Resolves as soon as it has `minBytes`, a partition fails or is redirected, or `maxWaitMs` has passed.
+   * With `watched`, `positions` are those that are awake. The others join the fetch when they wake.
+   */
+  async fetch<P extends FetchPosition>(
+    positions: readonly P[],
+    params: FetchParams,
+    watched?: WatchedPositions<P>,
+  ): Promise<FetchOutcome<P>> {
+    const { environment } = this.#context;
+    const deadlineMs = environment.monotonicMs() + params.maxWaitMs;
+    const delayed = new DelayedFetch(this.#context, this.#catchUpReads, positions, params, watched);
+    try {
+      for (;;) {
+        await delayed.read();
+        const leftMs = deadlineMs - environment.monotonicMs();
+        if (leftMs <= 0) delayed.checkLeaders();
+        if (delayed.isDone || leftMs <= 0 || params.signal.aborted) break;
+        await delayed.untilMore(leftMs);
+      }
+    } catch (error) {
+      delayed.release();
+      throw error;
+    } finally {
+      if (watched) watched.onWake = undefined;
+    }
+    this.#throttle.take(params.caller, 'consumer_byte_rate', delayed.pendingBytes);
+    return { partitions: delayed.partitions, rest: () => delayed.rest(), release: () => delayed.release() };
+  }
+}
+
+/** One fetch request. */
+class DelayedFetch<P extends FetchPosition> {
+  readonly partitions: Fetching<P>[];
+  readonly #context: BrokerContext;
+  readonly #catchUpReads: CatchUpReads<() => void>;
+  readonly #params: FetchParams;
+  readonly #watched: WatchedPositions<P> | undefined;
+  /** Positions that have stopped resting, and are not in {@link partitions} yet. */
+  readonly #woken: P[] = [];
+  readonly #wantedBytes: number;
+  readonly #memory: FetchMemory;
+  readonly #releases: (() => void)[] = [];
+  readonly #unwatch: (() => void) | undefined;
+  #wake: () => void = () => {};
+  /** The next data to read is old, so the read must yield to producers. */
+  #isHeldBack = false;
+  #lacksMemory = false;
+  /** An object of its own, because the broker's set keeps what it has deleted until the next full collection. */
+  readonly #load = { reads: 0, pendingBytes: 0 };
+
+  constructor(
+    context: BrokerContext,
+    catchUpReads: CatchUpReads<() => void>,
+    positions: readonly P[],
+    params: FetchParams,
+    watched: WatchedPositions<P> | undefined,
+  ) {
+    this.#context = context;
+    this.#watched = watched;
+    this.#catchUpReads = catchUpReads;
+    this.#params = params;
+    this.#memory = params.memory ?? UNLIMITED;
+    this.#wantedBytes = Math.max(1, readableBytes(context.quotas, params.caller, Math.min(params.maxBytes, MAX_FETCH_BYTES)));
+    this.partitions = positions.map((position) => this.#open(position));
+    context.fetchLoad.streams.add(this.#load);
+    this.#unwatch = context.authorizer.isEnforced ? context.authorizer.watch(() => this.#authorize()) : undefined;
+    if (watched === undefined) return;
+    watched.onWake = (position) => {
+      this.#woken.push(position);
+      this.#wake();
+    };
+    this.#stateConditions();
+  }
+
+  get pendingBytes(): number {
+    return this.#load.pendingBytes;
+  }
+
+  #maxBytes(): number {
+    const { room } = this.#memory;
+    if (room === 'none') return 1;
+    return room === 'short' ? Math.min(this.#wantedBytes, SHORT_FETCH_BYTES) : this.#wantedBytes;
+  }
+
+  /** There is nothing to wait for. */
+  get isDone(): boolean {
+    const { minBytes } = this.#params;
+    if (this.pendingBytes >= Math.min(minBytes, this.#maxBytes())) return true;
+    if (this.partitions.some(({ error, readElsewhere }) => error !== undefined || readElsewhere !== undefined)) return true;
+    // An empty result can still advance the caller's offset, if compaction removed the records.
+    if (this.partitions.some(({ bytes, nextOffset, position }) => bytes === 0 && nextOffset > position.offset)) return true;
+    if (this.partitions.some(({ isFull }) => isFull)) return true;
+    return this.#woken.length === 0 && this.#watched?.isAnyResting !== true && this.partitions.every(({ left }) => left <= 0);
+  }
+
+  /**
+   * A replica that knows of no leader may be cut off from the others. A caller that waited there in vain should look for the leader instead
+   * of waiting again.
+   */
+  checkLeaders(): void {
+    for (const one of this.partitions) {
+      const { partition, bytes, error, readElsewhere } = one;
+      if (partition === undefined || bytes > 0 || error !== undefined || readElsewhere !== undefined) continue;
+      if (isLeaderless(partition)) one.error = partition.state.notLeader('this replica knows of no leader');
+    }
+  }
+
+  /** Reads all available data, up to the caller's limits. */
+  async read(): Promise<void> {
+    for (const position of this.#woken.splice(0)) this.partitions.push(this.#open(position));
+    for (const one of this.partitions) {
+      this.#lacksMemory = this.#memory.room === 'none';
+      if (this.#lacksMemory || this.pendingBytes >= this.#maxBytes()) return;
+      if (this.#hasMore(one)) await this.#readFrom(one);
+      // Each further partition would read a batch only to drop it. But one huge batch must not keep other partitions out of a response that
+      // has room.
+      if (one.isFull && 2 * this.pendingBytes >= this.#maxBytes()) return;
+    }
+  }
+
+  /** Resolves when there may be more to read, or when the time is up. */
+  async untilMore(forMs: number): Promise<void> {
+    const mayRead = !this.#isHeldBack && !this.#lacksMemory;
+    if (this.#woken.length > 0 || (mayRead && this.partitions.some((one) => this.#hasMore(one)))) return;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const { signal } = this.#params;
+    const wake = () => resolve();
+    const timer = this.#context.environment.after(this.#lacksMemory ? Math.min(forMs, MEMORY_CHECK_MS) : forMs, wake);
+    const unsubscribes: (() => void)[] = [];
+    this.#wake = wake;
+    signal.addEventListener('abort', wake);
+    try {
+      for (const one of this.partitions) {
+        const advanced = () => {
+          this.#check(one);
+          if (one.error !== undefined || this.#hasMore(one)) wake();
+        };
+        const closed = (error: unknown) => {
+          one.error = error;
+          wake();
+        };
+        if (one.left <= 0 || one.partition === undefined) continue;
+        try {
+          unsubscribes.push(one.partition.subscribe({ advanced, closed }));
+        } catch (error) {
+          closed(error);
+        }
+      }
+      await promise;
+      const turn = this.#params.untilTurn?.(RESUME_MS + RESUME_PARTITION_MS * (this.partitions.length + this.#woken.length));
+      if (turn !== undefined) await turn;
+    } finally {
+      timer.cancel();
+      signal.removeEventListener('abort', wake);
+      this.#catchUpReads.remove(this.#resumed);
+      for (const unsubscribe of unsubscribes) unsubscribe();
+    }
+  }
+
+  rest(): void {
+    if (this.#watched === undefined) return;
+    for (const one of this.partitions) {
+      const { position, partition, nextOffset, readElsewhere } = one;
+      if (partition === undefined || nextOffset !== position.offset || readElsewhere !== undefined || isLeaderless(partition)) continue;
+      // The partition may have changed since the last look, and would not say so again.
+      if (one.error === undefined && this.#refusal(one) === undefined && nextOffset >= partition.readableTo(this.#params.isolation))
+        this.#watched.rest(position, partition);
+    }
+  }
+
+  release(): void {
+    if (this.#context.fetchLoad.streams.delete(this.#load)) this.#memory.add(-this.pendingBytes);
+    this.#unwatch?.();
+    for (const release of this.#releases.splice(0)) release();
+  }
+
+  readonly #resumed = (): void => {
+    this.#isHeldBack = false;
+    this.#wake();
+  };
+
+  #stateConditions(): void {
+    const { caller, isolation, rack, leaderOnly } = this.#params;
+    this.#watched?.assume([caller, isolation, rack, leaderOnly, this.#context.metadata.image.security.acls]);
+  }
+
+  #open(position: P): Fetching<P> {
+    const one = new Fetching(position);
+    const { partitions, metadata, authorizer } = this.#context;
+    const { caller, rack } = this.#params;
+    try {
+      if (authorizer.isEnforced) authorizer.require(caller, 'fetch', topicTarget(position.topic));
+      const topicId = typeof position.topic === 'string' ? position.topic : partitions.topicIdOf(position.topic.name);
+      one.partition = partitions.find(topicId, position.partition);
+      const { partition, offset, lastFetchedEpoch } = position;
+      checkLosses(metadata.image, { topicId, partition, offset, lastFetchedEpoch });
+      this.#check(one);
+      if (rack !== '' && one.error === undefined)
+        one.readElsewhere = selectReadReplica(one.partition, { rack, listener: caller.listener }, this.#context);
+    } catch (error) {
+      one.error = error;
+    }
+    return one;
+  }
+
+  /** Rechecks authorization. A partition with an error returns no records, not even those that were already read. */
+  #authorize(): void {
+    this.#stateConditions();
+    for (const one of this.partitions) {
+      try {
+        if (one.error === undefined) this.#context.authorizer.check(this.#params.caller, 'fetch', topicTarget(one.position.topic));
+      } catch (error) {
+        one.error = error;
+        this.#wake();
+      }
+    }
+  }
+
+  /**
+   * Checks that the caller may still read here, which depends on the partition's leader and start offset. Data that was already read stays
+   * valid.
+   */
+  #check(one: Fetching<P>): void {
+    one.error = this.#refusal(one) ?? one.error;
+  }
+
+  #refusal({ partition, position, nextOffset, bytes }: Fetching<P>): unknown {
+    if (partition === undefined || bytes > 0) return undefined;
+    try {
+      partition.checkReader(position.leaderEpoch, this.#params.leaderOnly);
+      partition.checkReadable(nextOffset);
+      return undefined;
+    } catch (error) {
+      return error;
+    }
+  }
+
+  #hasMore({ partition, left, nextOffset, error, readElsewhere }: Fetching<P>): boolean {
+    if (partition === undefined || left <= 0 || error !== undefined || readElsewhere !== undefined) return false;
+    return nextOffset < partition.readableTo(this.#params.isolation);
+  }
+
+  /**
+   * A read returns at least one batch, however large. The first batch always fits, because the consumer could not make progress without it.
+   */
+  #fits(one: Fetching<P>, bytes: number): boolean {
+    if (this.pendingBytes === 0) return true;
+    return this.pendingBytes + bytes <= this.#maxBytes() && (one.bytes === 0 || bytes <= one.left);
+  }
+
+  #take(one: Fetching<P>, run: TransactionalRun): void {
+    if (run.release !== undefined) this.#releases.push(run.release);
+    one.take(run);
+    this.#load.pendingBytes += run.bytes;
+    this.#memory.add(run.bytes);
+  }
+
+  /** Hundreds of reads may start before the first one ends, so each counts from its start. */
+  async #reserving<T>(bytes: number, read: Promise<T>): Promise<T> {
+    this.#memory.add(bytes);
+    try {
+      return await read;
+    } finally {
+      this.#memory.add(-bytes);
+    }
+  }
+
+  async #readFrom(one: Fetching<P>): Promise<void> {
+    const partition = one.partition as Partition;
+    const bytes = Math.max(1, Math.min(one.left, this.#maxBytes() - this.pendingBytes));
+    const isOld = bytesBehind(partition.replica.log, one.nextOffset) > OLD_DATA_BYTES;
+    if (isOld && !this.#catchUpReads.begin(this.#resumed, bytes)) {
+      this.#isHeldBack = true;
+      return;
+    }
+    this.#load.reads++;
+    try {
+      const run = await this.#reserving(bytes, partition.read(one.nextOffset, bytes, this.#params.isolation));
+      const fits = this.#fits(one, run.bytes);
+      if (isOld) this.#catchUpReads.refund(bytes - (fits ? run.bytes : 0));
+      if (fits) this.#take(one, run);
+      else {
+        one.isFull = true;
+        run.release?.();
+      }
+    } catch (error) {
+      // Return the valid data that was already read, without the rest. An immediate retry would spin for as long as the read fails.
+      if (one.bytes === 0) one.error = error;
+      else if (!(error instanceof FlotillaError)) throw error;
+      else one.isFull = true;
+    } finally {
+      this.#load.reads--;
+    }
+  }
+}
+
+function isLeaderless({ replica: { leadership } }: Partition): boolean {
+  return leadership.role !== 'leader' && leadership.leader === undefined;
+}

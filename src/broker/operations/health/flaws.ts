@@ -1,0 +1,56 @@
+/** What health reports about protected topics and ACLs: damage that the guards came too late for, and rules without effect. */
+import { SCHEMAS_TOPIC } from '../../../base/internal-topics.ts';
+import type { TopicImage } from '../../../metadata/image.ts';
+import { aclText } from '../../../security/acl-problems.ts';
+import type { Caller } from '../../access/caller.ts';
+import { isUnprotected, needsText, type ProtectedTopic, protectedTopics, unmetNeeds } from '../../config/protected-topics.ts';
+import { imageOfTopic } from '../../coordinators/topic.ts';
+import type { BrokerContext } from '../context.ts';
+import { groupsWithoutOwner } from '../queues/dead-letter-rights.ts';
+
+export interface Flaw {
+  readonly kind:
+    | 'internal-topic-damaged'
+    | 'internal-topic-unprotected'
+    | 'schemas-lost'
+    | 'acl-matches-nobody'
+    | 'dead-letters-without-owner';
+  readonly detail: string;
+}
+
+const MAX_OF_A_KIND = 1_000;
+
+/** The caller needs the right to describe the cluster, which also shows it the ACLs. */
+export function flawsOf(broker: BrokerContext, caller: Caller): Flaw[] {
+  const { config, metadata, authorizer } = broker;
+  const rows = protectedTopics.filter(
+    (row) => row.isInUse(config, metadata.image) && authorizer.allows(caller, 'describe-topic', row.name),
+  );
+  const ofKind = (kind: Flaw['kind'], details: readonly string[]) => details.slice(0, MAX_OF_A_KIND).map((detail) => ({ kind, detail }));
+  const ofTopics = rows.flatMap((row) => {
+    const topic = imageOfTopic(metadata.image, row.name);
+    return [
+      ...ofKind('internal-topic-unprotected', isUnprotected(row, config) ? [row.name] : []),
+      ...ofKind('internal-topic-damaged', topic === undefined ? [] : damageOf(broker, row, topic)),
+      ...ofKind('schemas-lost', topic?.name === SCHEMAS_TOPIC ? lostSchemas(broker, topic) : []),
+    ];
+  });
+  const acls = Array.from(authorizer.problems().values(), ({ acl, problem }) => `${aclText(acl)}: ${problem}`);
+  return [...ofTopics, ...ofKind('acl-matches-nobody', acls), ...ofKind('dead-letters-without-owner', groupsWithoutOwner(broker))];
+}
+
+function damageOf({ config }: BrokerContext, row: ProtectedTopic, { name, configs, partitions: { length } }: TopicImage): string[] {
+  const unmet = unmetNeeds(row, configs, config.topicDefaults);
+  return [
+    ...(length === (row.partitions ?? length) ? [] : [`${name} has ${length} partitions instead of ${row.partitions}`]),
+    ...(unmet.length === 0 ? [] : [`${name} needs ${needsText(unmet)}`]),
+  ];
+}
+
+function lostSchemas({ partitions, schemaIds }: BrokerContext, { topicId }: TopicImage): string[] {
+  const start = partitions.get(topicId, 0)?.logStartOffset ?? 0;
+  return [
+    ...(start === 0 ? [] : [`the records of ${SCHEMAS_TOPIC} before offset ${start} were deleted`]),
+    ...(schemaIds?.ambiguous() ?? []).map(({ context, id }) => `the id ${id} of the context ${context} names different schemas`),
+  ];
+}

@@ -1,0 +1,88 @@
+/** The end offsets, sizes, rates and record timestamps of the logs that this broker leads. Lag in seconds is computed from these. */
+import { FlotillaError } from '../../../base/errors.ts';
+import { isInternal } from '../../../base/internal-topics.ts';
+import { readBatchHeader, splitBatches } from '../../../record/batch.ts';
+import type { Partition } from '../../partition/partition.ts';
+import type { Call } from '../call.ts';
+import type { BrokerContext } from '../context.ts';
+
+export const MAX_TIMED_OFFSETS = 2_000;
+/** Each timestamp costs the read of one batch. */
+const TIMES_BUDGET_MS = 150;
+const MAX_READS = 4;
+/** Aborted batches may fill megabytes. */
+const MAX_READS_OF_ABORTED = 256;
+const BYTES_AFTER_MARKER = 16 * 1024;
+const ONLY_MARKERS = -1;
+const NOT_KNOWN = -2;
+
+interface PartitionOffset {
+  readonly topic: string;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+/** The led partitions of the named topics, or of all topics if none is named. Omits topics that the caller may not describe. */
+export function ledPartitions(
+  { partitions, metadata, authorizer }: BrokerContext,
+  topics: readonly string[],
+  { caller }: Call,
+): Partition[] {
+  const named = [...new Set(topics)].flatMap((name) => metadata.image.topicIds.get(name) ?? []);
+  const all = topics.length === 0 ? [...partitions.all()] : named.flatMap((topicId) => [...partitions.ofTopic(topicId)]);
+  return all.filter(({ isLeader, topic }) => isLeader && authorizer.allows(caller, 'describe-topic', topic));
+}
+
+/** Returns the columns of `RecordTimesResponse`. Errors: INVALID_REQUEST, TOPIC_AUTHORIZATION_FAILED. */
+export async function recordTimes(
+  context: BrokerContext,
+  positions: readonly PartitionOffset[],
+  skipAborted: boolean,
+  { caller, signal }: Call,
+): Promise<{ readonly timesMs: number[]; readonly waitedMs: number[] }> {
+  const { environment, metadata, partitions, authorizer } = context;
+  if (positions.length > MAX_TIMED_OFFSETS) throw new FlotillaError('INVALID_REQUEST', `Ask for at most ${MAX_TIMED_OFFSETS} places.`);
+  for (const topic of new Set(positions.map((position) => position.topic))) authorizer.require(caller, 'describe-topic', topic);
+  const deadline = environment.monotonicMs() + TIMES_BUDGET_MS;
+  const timesMs: number[] = [];
+  const waitedMs: number[] = [];
+  for (const { topic, partition, offset } of positions) {
+    if (signal?.aborted || environment.monotonicMs() > deadline) break;
+    const topicId = metadata.image.topicIds.get(topic);
+    const found = topicId === undefined || !Number.isSafeInteger(offset) ? undefined : partitions.get(topicId, partition);
+    const next = found === undefined || isInternal(topic) ? undefined : await nextBatch(found, offset, skipAborted);
+    const batch = next === 'none' ? undefined : next;
+    timesMs.push(next === 'none' ? ONLY_MARKERS : batch === undefined || batch.timeMs < 0 ? NOT_KNOWN : batch.timeMs);
+    waitedMs.push(batch !== undefined && found?.isLeader ? found.load.waitedMs(batch.offset) : -1);
+  }
+  return { timesMs, waitedMs };
+}
+
+/** Finds the first record at or after the offset, and its batch's newest timestamp. `none`: only markers follow. Undefined: not known. */
+export async function nextBatch(
+  partition: Partition,
+  offset: number,
+  skipAborted: boolean,
+): Promise<{ readonly offset: number; readonly timeMs: number } | 'none' | undefined> {
+  const end = partition.highWatermark;
+  const isSkipped = (at: number, producerId: number) =>
+    skipAborted && partition.abortedBetween(at, at + 1).some((aborted) => aborted.producerId === producerId);
+  let from = offset;
+  for (let reads = 0; reads < (skipAborted ? MAX_READS_OF_ABORTED : MAX_READS); reads++) {
+    from = Math.max(from, partition.logStartOffset);
+    if (from >= end) return 'none';
+    const run = await partition.log.read(from, end, reads === 0 ? 1 : BYTES_AFTER_MARKER).catch(notKnown);
+    if (run === undefined) break;
+    const headers = run.chunks.flatMap(splitBatches).map((batch) => readBatchHeader(batch));
+    run.release?.();
+    const first = headers.find((each) => !each.isControl && each.recordCount > 0 && !isSkipped(each.baseOffset, each.producerId));
+    if (first !== undefined) return { offset: Math.max(from, first.baseOffset), timeMs: first.maxTimestamp };
+    from = run.bytes === 0 ? end : run.nextOffset;
+  }
+  return undefined;
+}
+
+/** The log was closed or truncated meanwhile. */
+function notKnown(error: unknown): undefined {
+  if (!(error instanceof FlotillaError)) throw error;
+}

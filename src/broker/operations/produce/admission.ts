@@ -1,0 +1,298 @@
+/**
+ * Decides when each produced batch starts, for all connections and protocols of a broker. A batch that cannot start waits in its
+ * connection's queue, and the connection is not read meanwhile. So overload stays in the clients' buffers, where it costs the broker
+ * nothing. Only produced batches pass here. Every other request, and all traffic between brokers, goes ahead of them.
+ */
+import type { Environment, Timer } from '../../../base/environment.ts';
+import { RequestMemory, UNRESERVED_BYTES } from '../../../base/request-memory.ts';
+import type { ConnectionConfig } from '../../config/connections.ts';
+import { HeldTime, type Limit } from './held-time.ts';
+
+/** Batches wait while this many bytes are in flight. It is well below the bytes at which Raft refuses proposals or drops frames. */
+export const MAX_BYTES_IN_FLIGHT = 32 << 20;
+/** The work that may start in one turn of the event loop. A batch counts as 1, plus 1 for each {@link BYTES_PER_WORK}. */
+export const TURN_WORK = 128;
+export const BYTES_PER_WORK = 16 << 10;
+/** The work that a waiting connection starts before the next one is served. */
+export const SLICE_WORK = 16;
+/** Some batches cost far more than their size suggests, so a turn also stops serving waiting connections after this time. */
+export const TURN_MS = 20;
+/** How often the limits are checked while clients wait. The disk does not report its progress. */
+export const CHECK_MS = 20;
+/** If nothing has started for this long, one connection gets a slice. Batches that are stuck must not block the other partitions. */
+export const STUCK_MS = 500;
+/** If the disk is behind for this long without a break, batches go on and are refused. Their clients can then look for other leaders. */
+export const MAX_DISK_WAIT_MS = 10_000;
+
+/** For this long after a slow flush, batches that wait for commits are said to wait for the disk. */
+const SLOW_DISK_MS = 1_000;
+
+export interface AdmissionOptions {
+  readonly environment: Environment;
+  /** The current settings. */
+  readonly limits: () => Pick<ConnectionConfig, 'memoryBytes' | 'maxBatchesInFlight'>;
+  readonly isDiskBehind: () => boolean;
+  /** Whether a flush of this broker has been waiting for long. Default: never. */
+  readonly isDiskSlow?: () => boolean;
+}
+
+/** A connection, as admission sees it. */
+export interface BatchSource {
+  /** The last waiting batch has started. Batches that the connection adds at once belong to the same slice. */
+  released(): void;
+  /** True if many more requests are known to follow the current one. */
+  hasBacklog(): boolean;
+}
+
+/** One connection's way into the broker. */
+export interface AdmissionQueue {
+  /** True while batches wait. The connection must not be read. */
+  isHeld(): boolean;
+  /** The number of waiting batches. */
+  length(): number;
+  /** If the batch may start now, counts it as in flight and returns true. Otherwise call {@link hold}. */
+  tryStart(bytes: number): boolean;
+  /** Calls `start` when the batch is counted as in flight, in the order of the calls. Its argument is false if the queue closed first. */
+  hold(bytes: number, start: (isAdmitted: boolean) => void): void;
+  ended(bytes: number): void;
+  close(): void;
+}
+
+interface Sender {
+  /** In flight. */
+  batches: number;
+  bytes: number;
+  /** The waiting batches are those from `next` on. */
+  held: ({ readonly bytes: number; readonly start: (isAdmitted: boolean) => void } | undefined)[];
+  next: number;
+  /** It had no backlog and little in flight when its last batch arrived, and has not used up a slice since. */
+  isQuiet: boolean;
+  readonly source: BatchSource;
+}
+
+export class Admission {
+  /** The memory for the requests of all protocols. */
+  readonly memory: RequestMemory;
+  readonly heldTime: HeldTime;
+  readonly #environment: Environment;
+  readonly #isDiskBehind: () => boolean;
+  readonly #isDiskSlow: () => boolean;
+  #slowDiskUntilMs = 0;
+  readonly #limits: AdmissionOptions['limits'];
+  /** The waiting connections that are quiet. They go first. */
+  readonly #quiet = new Set<Sender>();
+  /** The other waiting connections, in the order of their turns. */
+  readonly #backlogged = new Set<Sender>();
+  /** The number of connections that have batches in flight or waiting. */
+  #busy = 0;
+  #batches = 0;
+  #bytes = 0;
+  #turnWork = 0;
+  /** The connection whose turn it is, and the work that it may still start. */
+  #serving: Sender | undefined;
+  #sliceWork = 0;
+  #ignoresInFlight = false;
+  #isTurnScheduled = false;
+  /** What ended the last turn. */
+  #limit: Limit = 'loop';
+  /** These two are counted in checks, so that a pause of this process does not count. */
+  #diskWaitMs = 0;
+  #msSinceStart = 0;
+  #check: Timer | undefined;
+  #isStopped = false;
+
+  constructor({ environment, limits, isDiskBehind, isDiskSlow = () => false }: AdmissionOptions) {
+    this.#environment = environment;
+    this.#isDiskBehind = isDiskBehind;
+    this.#isDiskSlow = isDiskSlow;
+    this.#limits = limits;
+    this.memory = new RequestMemory(
+      environment,
+      () => limits().memoryBytes,
+      () => this.#watch(),
+    );
+    this.heldTime = new HeldTime(environment);
+  }
+
+  /** The number of connections whose batches wait. */
+  get waiting(): number {
+    return this.#quiet.size + this.#backlogged.size;
+  }
+
+  open(source: BatchSource): AdmissionQueue {
+    const sender: Sender = { batches: 0, bytes: 0, held: [], next: 0, isQuiet: true, source };
+    return {
+      isHeld: () => sender.held.length > 0,
+      length: () => sender.held.length - sender.next,
+      tryStart: (bytes) => {
+        if (sender.held.length > 0 || !this.#mayStart(sender, bytes)) return false;
+        if (sender.batches === 0) this.#busy++;
+        this.#count(sender, bytes);
+        return true;
+      },
+      hold: (bytes, start) => this.#hold(sender, bytes, start),
+      ended: (bytes) => this.#ended(sender, bytes),
+      close: () => this.#close(sender),
+    };
+  }
+
+  /** Ends the checks for good. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#check?.cancel();
+  }
+
+  #mayStart(sender: Sender, bytes: number): boolean {
+    if (sender === this.#serving) {
+      if (this.#sliceWork <= 0) return false;
+    } else {
+      sender.isQuiet = sender.batches < SLICE_WORK && sender.bytes + bytes <= UNRESERVED_BYTES && !sender.source.hasBacklog();
+      if (this.waiting > 0 && !sender.isQuiet) return false;
+    }
+    return this.#turnWork < TURN_WORK && this.#hasRoom(sender, bytes) && !this.#waitsForDisk();
+  }
+
+  #waitsForDisk(): boolean {
+    if (this.#isDiskBehind()) return this.#diskWaitMs < MAX_DISK_WAIT_MS;
+    this.#diskWaitMs = 0;
+    return false;
+  }
+
+  /**
+   * At a limit, a connection still gets its share, and always one batch if that is small enough. So a client whose partitions are stuck
+   * cannot stop the others. Quiet connections have room beyond the limit, which the others cannot take.
+   */
+  #hasRoom(sender: Sender, bytes: number): boolean {
+    if (this.#ignoresInFlight) return true;
+    const shares = this.#busy + 1;
+    if (this.#bytes >= MAX_BYTES_IN_FLIGHT && (sender.bytes + bytes) * shares > MAX_BYTES_IN_FLIGHT / 2) return false;
+    const max = this.#limits().maxBatchesInFlight;
+    if (this.#batches < max || sender.batches === 0 || (sender.batches + 1) * shares <= max) return true;
+    return this.#batches < 2 * max && sender.isQuiet;
+  }
+
+  #count(sender: Sender, bytes: number): void {
+    const work = 1 + bytes / BYTES_PER_WORK;
+    sender.batches++;
+    sender.bytes += bytes;
+    this.#batches++;
+    this.#bytes += bytes;
+    this.#turnWork += work;
+    this.#sliceWork -= work;
+    this.#msSinceStart = 0;
+    // The count is not reset in every turn, so that a lone batch schedules nothing.
+    if (2 * this.#turnWork >= TURN_WORK) this.#scheduleTurn();
+  }
+
+  #hold(sender: Sender, bytes: number, start: (isAdmitted: boolean) => void): void {
+    if (sender.held.push({ bytes, start }) > 1) return;
+    if (sender.batches === 0) this.#busy++;
+    if (sender === this.#serving) sender.isQuiet = false;
+    (sender.isQuiet ? this.#quiet : this.#backlogged).add(sender);
+    if (this.#serving === undefined) this.#scheduleTurn();
+    this.#watch();
+  }
+
+  #ended(sender: Sender, bytes: number): void {
+    sender.batches--;
+    sender.bytes -= bytes;
+    this.#batches--;
+    this.#bytes -= bytes;
+    if (sender.batches === 0 && sender.held.length === 0) this.#busy--;
+    if (this.waiting > 0) this.#scheduleTurn();
+  }
+
+  #close(sender: Sender): void {
+    if (sender.held.length === 0) return;
+    const dropped = sender.held;
+    sender.held = [];
+    sender.next = 0;
+    this.#quiet.delete(sender);
+    this.#backlogged.delete(sender);
+    if (sender.batches === 0) this.#busy--;
+    for (const batch of dropped) batch?.start(false);
+  }
+
+  #scheduleTurn(): void {
+    if (this.#isTurnScheduled) return;
+    this.#isTurnScheduled = true;
+    this.#environment.nextTurn(() => this.#turn());
+  }
+
+  #turn(): void {
+    this.#isTurnScheduled = false;
+    this.#turnWork = 0;
+    if (this.waiting === 0) return;
+    const startMs = this.#environment.monotonicMs();
+    // Quiet connections get half of the turn at first, so that thousands of them cannot starve the others.
+    this.#serveAll(this.#quiet, TURN_WORK / 2, startMs + TURN_MS / 2);
+    const isDone = this.#serveAll(this.#backlogged, TURN_WORK, startMs + TURN_MS);
+    const isIdle = isDone && this.#serveAll(this.#quiet, TURN_WORK, startMs + TURN_MS);
+    if (this.#waitsForDisk()) this.#limit = 'disk';
+    else this.#limit = isIdle ? 'replication' : 'loop';
+    if (this.#limit === 'loop') this.#scheduleTurn();
+  }
+
+  /** Returns false if the turn's work or time has run out. A connection that still waits after its slice comes round again. */
+  #serveAll(senders: Set<Sender>, untilWork: number, untilMs: number): boolean {
+    for (const sender of senders) {
+      if (this.#turnWork >= untilWork || this.#waitsForDisk()) return false;
+      if (!this.#hasRoom(sender, sender.held[sender.next]?.bytes ?? 0)) continue;
+      this.#serve(sender);
+      if (this.#environment.monotonicMs() >= untilMs) return false;
+    }
+    return true;
+  }
+
+  #serve(sender: Sender): void {
+    this.#quiet.delete(sender);
+    this.#backlogged.delete(sender);
+    this.#serving = sender;
+    this.#sliceWork = SLICE_WORK;
+    for (let batch = sender.held[sender.next]; batch !== undefined; batch = sender.held[sender.next]) {
+      if (!this.#mayStart(sender, batch.bytes)) {
+        sender.isQuiet = false;
+        this.#backlogged.add(sender);
+        break;
+      }
+      sender.held[sender.next++] = undefined;
+      const isLast = sender.next === sender.held.length;
+      if (isLast) sender.held.length = sender.next = 0;
+      this.#count(sender, batch.bytes);
+      batch.start(true);
+      if (!isLast) continue;
+      sender.source.released();
+      break;
+    }
+    this.#serving = undefined;
+  }
+
+  /** Runs while any client waits. */
+  #watch(): void {
+    if (this.#check !== undefined || this.#isStopped) return;
+    const sinceMs = this.#environment.monotonicMs();
+    this.#check = this.#environment.after(CHECK_MS, () => {
+      this.#check = undefined;
+      const isWaiting = this.waiting > 0;
+      if (!isWaiting && !this.memory.isFull) return;
+      const nowMs = this.#environment.monotonicMs();
+      if (this.#isDiskSlow()) this.#slowDiskUntilMs = nowMs + SLOW_DISK_MS;
+      const limit = this.#limit === 'replication' && nowMs < this.#slowDiskUntilMs ? 'disk' : this.#limit;
+      this.heldTime.add(isWaiting ? limit : 'memory', nowMs - sinceMs);
+      this.#watch();
+      if (!isWaiting) return;
+      if (this.#waitsForDisk()) this.#diskWaitMs += CHECK_MS;
+      this.#msSinceStart += CHECK_MS;
+      if (this.#msSinceStart >= STUCK_MS) this.#serveOldest();
+      this.#scheduleTurn();
+    });
+  }
+
+  #serveOldest(): void {
+    const [oldest] = this.#backlogged.size > 0 ? this.#backlogged : this.#quiet;
+    if (oldest === undefined || this.#waitsForDisk()) return;
+    this.#ignoresInFlight = true;
+    this.#serve(oldest);
+    this.#ignoresInFlight = false;
+  }
+}

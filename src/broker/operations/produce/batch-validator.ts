@@ -1,0 +1,113 @@
+/**
+ * Passes produced batches to their partitions. Most go straight through, and the partition inspects them. A batch waits here if a worker
+ * thread must inspect it, or if its topic checks schemas. The later batches of its partition then wait behind it, so they keep their order.
+ */
+import { copyOf } from '../../../base/bytes.ts';
+import type { Compute, Inspection } from '../../../base/compute.ts';
+import type { Environment } from '../../../base/environment.ts';
+import { FlotillaError } from '../../../base/errors.ts';
+import { BATCH_HEADER_BYTES, isCompressedBatch, recordCountOf, validateBatch } from '../../../record/batch.ts';
+import { MAX_DECOMPRESSED_BYTES } from '../../../record/compression.ts';
+import { type Codecs, inspectBatch } from '../../../record/inspection.ts';
+import type { BatchHeader } from '../../../record/types.ts';
+import type { Partition, ProduceOptions } from '../../partition/partition.ts';
+import type { ProduceResult } from '../../partition/partition-state.ts';
+import type { RecordChecks } from '../../schemas/record-checks.ts';
+
+/** The event loop inspects a batch within these three limits, which takes at most a millisecond or two. */
+export const INLINE_COMPRESSED_BYTES = 32 << 10;
+export const INLINE_DECOMPRESSED_BYTES = 512 << 10;
+export const INLINE_RECORDS = 65_536;
+/** One request can hold thousands of small batches. After this many milliseconds in one turn, the worker gets the rest. */
+export const INLINE_MS = 5;
+
+export interface BatchValidatorOptions extends Codecs {
+  readonly environment: Environment;
+  readonly compute: Pick<Compute, 'inspect'>;
+}
+
+export type ValidatedPartition = Pick<
+  Partition,
+  'topic' | 'schemaValidation' | 'maxMessageBytes' | 'compaction' | 'checkReader' | 'produce'
+>;
+
+export class BatchValidator {
+  /** Set before the broker serves clients. */
+  schemas: Pick<RecordChecks, 'refusalOf'> | undefined;
+  readonly #options: BatchValidatorOptions;
+  /** For each partition with waiting batches, resolves when the last one has been passed on. */
+  readonly #queues = new Map<ValidatedPartition, Promise<void>>();
+  /** When the first batch of this turn was decompressed, in monotonic milliseconds. */
+  #inlineSinceMs: number | undefined;
+
+  constructor(options: BatchValidatorOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Like `Partition.produce`, but it may also throw. The caller must keep the batch's buffer until the promise settles. Additional errors:
+   * those of `Compute.inspect` and `RecordChecks.refusalOf`.
+   */
+  produce(partition: ValidatedPartition, batch: Uint8Array, options: ProduceOptions): Promise<ProduceResult> {
+    const inspection = isCostly(batch) ? this.#inspect(partition, batch) : undefined;
+    if (inspection instanceof Promise || partition.schemaValidation !== 'off' || this.#queues.has(partition))
+      return this.#queued(partition, batch, options, inspection);
+    return partition.produce(batch, inspection === undefined ? options : { ...options, inspection });
+  }
+
+  #inspect(partition: ValidatedPartition, batch: Uint8Array): Inspection | Promise<Inspection> {
+    const { compute, crc32c } = this.#options;
+    partition.checkReader(0, true);
+    const header = validateBatch(batch, { maxBytes: partition.maxMessageBytes, crc32c });
+    const needsKeys = partition.compaction.compacts;
+    return this.#inline(batch, header, needsKeys) ?? compute.inspect(copyOf(batch), { maxBytes: MAX_DECOMPRESSED_BYTES, needsKeys });
+  }
+
+  /** Returns undefined if the batch is too much for the event loop. */
+  #inline(batch: Uint8Array, header: BatchHeader, needsKeys: boolean): Inspection | undefined {
+    if (batch.length > INLINE_COMPRESSED_BYTES || !this.#hasTime()) return undefined;
+    try {
+      return inspectBatch(batch, header, this.#options, { maxBytes: INLINE_DECOMPRESSED_BYTES, needsKeys });
+    } catch (error) {
+      if (error instanceof FlotillaError && error.code === 'MESSAGE_TOO_LARGE') return undefined;
+      throw error;
+    }
+  }
+
+  #hasTime(): boolean {
+    const { environment } = this.#options;
+    const nowMs = environment.monotonicMs();
+    if (this.#inlineSinceMs !== undefined) return nowMs - this.#inlineSinceMs < INLINE_MS;
+    this.#inlineSinceMs = nowMs;
+    environment.nextTurn(() => {
+      this.#inlineSinceMs = undefined;
+    });
+    return true;
+  }
+
+  async #queued(
+    partition: ValidatedPartition,
+    batch: Uint8Array,
+    options: ProduceOptions,
+    inspecting: Inspection | Promise<Inspection> | undefined,
+  ): Promise<ProduceResult> {
+    const before = this.#queues.get(partition);
+    const turn = Promise.withResolvers<void>();
+    this.#queues.set(partition, turn.promise);
+    try {
+      // A refused batch waits too. If it left early, the batches behind it would overtake those before it.
+      await Promise.allSettled([before, inspecting]);
+      const inspection = await inspecting;
+      const refusal = await this.schemas?.refusalOf(partition, inspection?.rewritten ?? batch, options.deadlineMs);
+      // Not awaited: the next batch need not wait for this one's commit.
+      return partition.produce(batch, { ...options, inspection, refusal });
+    } finally {
+      if (this.#queues.get(partition) === turn.promise) this.#queues.delete(partition);
+      turn.resolve();
+    }
+  }
+}
+
+function isCostly(batch: Uint8Array): boolean {
+  return batch.length >= BATCH_HEADER_BYTES && (isCompressedBatch(batch) || recordCountOf(batch) > INLINE_RECORDS);
+}

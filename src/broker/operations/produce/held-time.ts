@@ -1,0 +1,45 @@
+/** For how long a broker has held clients back, and why. */
+import type { Clock } from '../../../base/environment.ts';
+
+/**
+ * `loop`: the event loop is busy. `disk`: too much waits for this broker's disk. `replication`: too much waits to be committed. `memory`:
+ * requests have used up their memory.
+ */
+export const LIMITS = ['loop', 'disk', 'replication', 'memory'] as const;
+export type Limit = (typeof LIMITS)[number];
+
+/** The weight of past time falls to a third in this time. */
+const RECENT_MS = 2_000;
+
+export class HeldTime {
+  /** Since the broker started. */
+  readonly totalMs: Record<Limit, number> = { loop: 0, disk: 0, replication: 0, memory: 0 };
+  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #recentMs = { ...this.totalMs };
+  #fadedAtMs = 0;
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock;
+  }
+
+  /** The main limit, if clients have waited for more than half of the last seconds. A burst does not count. */
+  get limit(): Limit | undefined {
+    this.#fade();
+    const recentMs = this.#recentMs;
+    if (LIMITS.reduce((sum, limit) => sum + recentMs[limit], 0) <= RECENT_MS / 2) return undefined;
+    return LIMITS.reduce((main, limit) => (recentMs[limit] > recentMs[main] ? limit : main));
+  }
+
+  add(limit: Limit, ms: number): void {
+    this.#fade();
+    this.totalMs[limit] += ms;
+    this.#recentMs[limit] += Math.min(ms, RECENT_MS / 2);
+  }
+
+  #fade(): void {
+    const nowMs = this.#clock.monotonicMs();
+    const weight = Math.exp((this.#fadedAtMs - nowMs) / RECENT_MS);
+    this.#fadedAtMs = nowMs;
+    for (const limit of LIMITS) this.#recentMs[limit] *= weight;
+  }
+}

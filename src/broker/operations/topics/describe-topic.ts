@@ -1,0 +1,153 @@
+/** Describes a topic's partitions by asking their leaders. */
+
+import { FlotillaError } from '../../../base/errors.ts';
+import type { BrokerId } from '../../../base/ids.ts';
+import { slicesOf } from '../../../base/slices.ts';
+import type { PartitionImage, TopicImage } from '../../../metadata/image.ts';
+import { SharedNotLeaderErrors } from '../../partition/not-leader.ts';
+import { measuredSegments, type SegmentSize } from '../../upkeep/topic-retention.ts';
+import { type Call, type CallLimits, type CallOptions, withCallTimeout } from '../call.ts';
+import type { BrokerContext } from '../context.ts';
+import { failureOf } from '../failures.ts';
+import { loadOf } from '../health/led-load.ts';
+import type { ClusterContext, LedLog, PartitionDescription } from '../other-brokers.ts';
+import { withVisibleSettings } from './topic-names.ts';
+
+/** How many open transactions of one partition are described. */
+const MAX_OPEN_TRANSACTIONS = 100;
+
+export interface TopicDescription {
+  readonly topic: TopicImage;
+  /** By partition number. */
+  readonly partitions: readonly PartitionDescription[];
+}
+
+interface Wanted {
+  readonly name: string;
+  /** Requires reads from the log. */
+  readonly includeSegments: boolean;
+}
+
+/**
+ * Collects the descriptions of all leaders that respond, without the parts that the caller may not see. Errors: TOPIC_AUTHORIZATION_FAILED,
+ * UNKNOWN_TOPIC_OR_PARTITION.
+ */
+export async function describeTopic(cluster: ClusterContext, call: Call, wanted: Wanted): Promise<TopicDescription> {
+  const { broker } = cluster;
+  broker.authorizer.require(call.caller, 'describe-topic', wanted.name);
+  const { topic, partitions } = await describeAtLeaders(cluster, call, wanted);
+  const seesKeys = broker.authorizer.allows(call.caller, 'see-hot-keys', topic.name);
+  return { topic: withVisibleSettings(broker, call.caller, topic), partitions: seesKeys ? partitions : partitions.map(withoutKeys) };
+}
+
+function withoutKeys(partition: PartitionDescription): PartitionDescription {
+  const { log } = partition;
+  return log?.load === undefined ? partition : { ...partition, log: { ...log, load: { ...log.load, hotKeys: [] } } };
+}
+
+async function describeAtLeaders(cluster: ClusterContext, callOptions: CallOptions, wanted: Wanted): Promise<TopicDescription> {
+  const { broker } = cluster;
+  const { nodeId } = broker.config;
+  const topic = broker.metadata.image.topics.get(broker.partitions.topicIdOf(wanted.name));
+  if (topic === undefined) throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic ${wanted.name}.`);
+  const partitions: PartitionDescription[] = [];
+  const ledElsewhere = new SharedNotLeaderErrors();
+  const unanswered = new Map<number, PartitionImage>();
+  for await (const slice of slicesOf(topic.partitions, broker.environment))
+    for (const image of slice) {
+      const { leader = nodeId, leaderEpoch, partition } = image;
+      const isElsewhere = leader !== nodeId && broker.partitions.get(topic.topicId, partition)?.isLeader !== true;
+      // The error stands in until the leader answers.
+      const error = isElsewhere && ledElsewhere.of('The partition has another leader. Try again.', { brokerId: leader, leaderEpoch });
+      if (error) unanswered.set(partition, image);
+      partitions.push(error ? fromMetadata(image, error) : await describeLocal(broker, topic, image, wanted));
+    }
+  if (callOptions.forwarded) return { topic, partitions };
+
+  const elsewhere = new Set<BrokerId>();
+  for (const { error, leader } of partitions) if (error !== undefined && leader !== undefined && leader !== nodeId) elsewhere.add(leader);
+  await Promise.all(
+    [...elsewhere].map(async (leader) => {
+      const responses = await describeRemote(cluster, callOptions, leader, wanted);
+      partitions.forEach((known, at) => {
+        const response = responses[at];
+        if (known.leader !== leader || response === undefined) return;
+        partitions[at] = response;
+        unanswered.delete(at);
+      });
+    }),
+  );
+  for await (const slice of slicesOf([...unanswered.values()], broker.environment))
+    for (const image of slice) partitions[image.partition] = await describeLocal(broker, topic, image, wanted);
+  return { topic, partitions };
+}
+
+function fromMetadata(
+  { partition, replicas, recoveries, leader, leaderEpoch }: PartitionImage,
+  error?: FlotillaError,
+): PartitionDescription {
+  return { partition, replicas: replicas.map(({ brokerId }) => brokerId), recoveries, leader, leaderEpoch, log: undefined, error };
+}
+
+/** The full description if this broker leads the partition. Otherwise, the metadata and an error. */
+async function describeLocal(
+  broker: BrokerContext,
+  topic: TopicImage,
+  image: PartitionImage,
+  { includeSegments }: Wanted,
+): Promise<PartitionDescription> {
+  let known = fromMetadata(image);
+  try {
+    const partition = broker.partitions.find(topic.topicId, image.partition);
+    const { leaderEpoch: epoch, ...status } = partition.status();
+    const segments: SegmentSize[] = [];
+    const log: LedLog = {
+      ...status,
+      lastStableOffset: partition.lastStableOffset,
+      openTransactions: partition.openTransactions().slice(0, MAX_OPEN_TRANSACTIONS),
+      load: loadOf(partition, partition.load.rates(), broker.hotKeys),
+      segments,
+    };
+    known = { ...known, leader: broker.config.nodeId, leaderEpoch: epoch, log };
+    if (includeSegments) {
+      for await (const { nextOffset, sizeBytes, maxTimestamp } of measuredSegments(partition.replica.log))
+        segments.push({ nextOffset, sizeBytes, maxTimestampMs: await maxTimestamp() });
+    }
+    return known;
+  } catch (error) {
+    return { ...known, error: failureOf(broker, error) };
+  }
+}
+
+/** The other broker's descriptions, by partition. Empty if it cannot be reached, so the local descriptions and their errors remain. */
+async function describeRemote(
+  { broker, others }: ClusterContext,
+  callOptions: CallOptions,
+  leader: BrokerId,
+  wanted: Wanted,
+): Promise<readonly PartitionDescription[]> {
+  try {
+    return await withCallTimeout(broker, callOptions, `describing ${wanted.name}`, (limits) =>
+      others.describeTopic(leader, wanted, limits),
+    );
+  } catch {
+    return [];
+  }
+}
+
+/** The high watermarks of a topic by partition, from the leaders that can be reached. Errors: UNKNOWN_TOPIC_OR_PARTITION. */
+export async function highWatermarks(cluster: ClusterContext, name: string, limits: CallLimits): Promise<ReadonlyMap<number, number>> {
+  const { partitions } = await describeAtLeaders(cluster, { ...limits, forwarded: false }, { name, includeSegments: false });
+  return new Map(partitions.flatMap(({ partition, log }) => (log === undefined ? [] : [[partition, log.highWatermark]])));
+}
+
+/** The segments of a topic by partition, from the leaders that can be reached. Errors: UNKNOWN_TOPIC_OR_PARTITION. */
+export async function segmentsOfTopic(
+  cluster: ClusterContext,
+  name: string,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<number, readonly SegmentSize[]>> {
+  const callOptions = { signal, timeoutMs: 0, forwarded: false };
+  const { partitions } = await describeAtLeaders(cluster, callOptions, { name, includeSegments: true });
+  return new Map(partitions.map(({ partition, log }) => [partition, log?.segments ?? []]));
+}
