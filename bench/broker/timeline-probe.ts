@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { concat } from '../../src/base/bytes.ts';
 import { type GroupKey, METADATA_GROUP } from '../../src/base/ids.ts';
 import { PartitionState } from '../../src/broker/partition/partition-state.ts';
-import { decodeFrame } from '../../src/raft/codec.ts';
 import type { Message } from '../../src/raft/core/types.ts';
-import { RaftReplica } from '../../src/raft/replica.ts';
+import { decodeFrame } from '../../src/raft/frames/codec.ts';
+import { RaftReplica } from '../../src/raft/replica/replica.ts';
 import { RpcPeerTransport } from '../../src/rpc/peer-transport.ts';
 import { Wal } from '../../src/storage/wal/wal.ts';
 

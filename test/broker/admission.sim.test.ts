@@ -2,7 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { Acks } from '../../src/gen/flotilla/v1/data_pb.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
-import { RaftReplica } from '../../src/raft/replica.ts';
+import { RaftReplica } from '../../src/raft/replica/replica.ts';
 import { KafkaCaller } from '../kafka/caller.ts';
 import { batch } from './batches.ts';
 import { SimWorld } from './sim-world.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { RaftReplica } from '../../src/raft/replica.ts';
+import type { RaftReplica } from '../../src/raft/replica/replica.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { crc32c } from '../../src/record/crc32c.ts';
 import { SimWorld, type Topic, textOf } from './sim-world.ts';

@@ -2,7 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import { expect, test } from 'vitest';
 import { METADATA_GROUP } from '../../src/base/ids.ts';
 import { FetchPartitionSchema, FetchRequestSchema } from '../../src/gen/flotilla/v1/data_pb.ts';
-import type { RaftReplica } from '../../src/raft/replica.ts';
+import type { RaftReplica } from '../../src/raft/replica/replica.ts';
 import { batch } from './batches.ts';
 import { SimWorld, type Topic } from './sim-world.ts';
 

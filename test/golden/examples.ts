@@ -9,7 +9,7 @@ import type { MetadataRecord } from '../../src/metadata/records.ts';
 import { encodeConfiguration } from '../../src/raft/core/configuration.ts';
 import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
 import type { Configuration, Message } from '../../src/raft/core/types.ts';
-import type { SnapshotMessage } from '../../src/raft/snapshot-codec.ts';
+import type { SnapshotMessage } from '../../src/raft/snapshot/codec.ts';
 import { stampBatch } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import {

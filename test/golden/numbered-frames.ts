@@ -1,8 +1,8 @@
-/** The frames between brokers that number them (src/raft/lanes.ts). */
+/** The frames between brokers that number them (src/raft/frames/lanes.ts). */
 import { concat } from '../../src/base/bytes.ts';
-import { decodeNumberedFrame, encodeFrames, MAX_FRAME_BYTES } from '../../src/raft/codec.ts';
 import type { Message } from '../../src/raft/core/types.ts';
-import { decodeHeartbeat, encodeHeartbeat } from '../../src/raft/heartbeat-codec.ts';
+import { decodeNumberedFrame, encodeFrames, MAX_FRAME_BYTES } from '../../src/raft/frames/codec.ts';
+import { decodeHeartbeat, encodeHeartbeat } from '../../src/raft/liveness/heartbeat-codec.ts';
 import { beats, group, heartbeatOfV2, messages } from './examples.ts';
 import type { Format } from './formats.ts';
 

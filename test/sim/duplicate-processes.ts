@@ -1,6 +1,6 @@
 import { formatGroupKey, type GroupKey, type ReplicaId } from '../../src/base/ids.ts';
-import { decodeFrame } from '../../src/raft/codec.ts';
-import { decodeHeartbeat } from '../../src/raft/heartbeat-codec.ts';
+import { decodeFrame } from '../../src/raft/frames/codec.ts';
+import { decodeHeartbeat } from '../../src/raft/liveness/heartbeat-codec.ts';
 import type { Lane } from '../../src/raft/types.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
 import { SimMachine } from '../../src/testing/world/machine.ts';

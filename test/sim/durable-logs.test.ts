@@ -1,6 +1,6 @@
 import { afterEach, expect, test, vi } from 'vitest';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../src/base/ids.ts';
-import { encodeFrames } from '../../src/raft/codec.ts';
+import { encodeFrames } from '../../src/raft/frames/codec.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
 import { Inode } from '../../src/testing/world/disk-inode.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';

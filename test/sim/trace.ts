@@ -1,8 +1,8 @@
 /** A readable trace of a run, with one line per message. Raft messages are decoded. */
 import { formatGroupKey, type GroupKey, METADATA_GROUP } from '../../src/base/ids.ts';
-import { decodeFrame, type GroupMessage } from '../../src/raft/codec.ts';
 import type { Message } from '../../src/raft/core/types.ts';
-import { decodeHeartbeat } from '../../src/raft/heartbeat-codec.ts';
+import { decodeFrame, type GroupMessage } from '../../src/raft/frames/codec.ts';
+import { decodeHeartbeat } from '../../src/raft/liveness/heartbeat-codec.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
 
 const MAX_LINE = 400;

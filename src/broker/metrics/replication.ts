@@ -1,6 +1,6 @@
 /** Counts this broker's replicas by state, with the same checks as `flotilla cluster health`. */
 import { METADATA_GROUP } from '../../base/ids.ts';
-import { isLeaderless } from '../../raft/describe.ts';
+import { isLeaderless } from '../../raft/replica/describe.ts';
 import type { RaftHost, Replica } from '../../raft/types.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 

@@ -1,6 +1,6 @@
 /**
  * Reads the segments and snapshots of all local replicas in rate-limited passes, to find corruption while other copies still exist. Corrupt
- * data is repaired from the other replicas (raft/repairs.ts). The scrubber pauses while the disk is slow or short of space.
+ * data is repaired from the other replicas (raft/repair/repairs.ts). The scrubber pauses while the disk is slow or short of space.
  */
 
 import type { Environment, Logger } from '../../base/environment.ts';

@@ -1,5 +1,5 @@
 /**
- * What the host knows about its raft lane to one broker (raft/lanes.ts). It lets a group tell a slow answer from a lost one. It decides
+ * What the host knows about its raft lane to one broker (raft/frames/lanes.ts). It lets a group tell a slow answer from a lost one. It decides
  * only when to send again, step down or quiesce. It never commits an entry or confirms a read.
  */
 export interface LaneState {

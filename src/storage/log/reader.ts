@@ -158,7 +158,7 @@ export class LogReader {
     return found;
   }
 
-  /** Runs a read on a segment, and reports any damage so that it is repaired soon (raft/repairs.ts). */
+  /** Runs a read on a segment, and reports any damage so that it is repaired soon (raft/repair/repairs.ts). */
   async #from<T>({ base }: Segment, work: () => Promise<T>): Promise<T | 'replaced'> {
     try {
       return await unlessReplaced(work);

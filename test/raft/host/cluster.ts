@@ -12,7 +12,7 @@ import {
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import type { Configuration, Proposal } from '../../../src/raft/core/types.ts';
 import { createRaftHost } from '../../../src/raft/raft-host.ts';
-import type { RaftReplica } from '../../../src/raft/replica.ts';
+import type { RaftReplica } from '../../../src/raft/replica/replica.ts';
 import { defaultRaftHostSettings, type RaftHostSettings } from '../../../src/raft/settings.ts';
 import type { Leadership, RaftHost, Replica, ReplicaOwner } from '../../../src/raft/types.ts';
 import { FakeNetwork } from './fake-network.ts';

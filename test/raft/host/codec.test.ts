@@ -3,10 +3,16 @@ import { describe, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { GroupKey, ReplicaId } from '../../../src/base/ids.ts';
-import { decodeFrame, encodedBytes, encodeFrames as encodeParts, type GroupMessage, MAX_FRAME_BYTES } from '../../../src/raft/codec.ts';
 import type { Entry } from '../../../src/raft/core/entry.ts';
 import type { Message } from '../../../src/raft/core/types.ts';
-import { decodeHeartbeat, encodeHeartbeat } from '../../../src/raft/heartbeat-codec.ts';
+import {
+  decodeFrame,
+  encodedBytes,
+  encodeFrames as encodeParts,
+  type GroupMessage,
+  MAX_FRAME_BYTES,
+} from '../../../src/raft/frames/codec.ts';
+import { decodeHeartbeat, encodeHeartbeat } from '../../../src/raft/liveness/heartbeat-codec.ts';
 import { groupKey } from './cluster.ts';
 import { entriesAfter } from './entries.ts';
 

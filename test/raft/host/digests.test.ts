@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { Quiescence } from '../../../src/raft/quiescence.ts';
+import { Quiescence } from '../../../src/raft/liveness/quiescence.ts';
 
 const self = 1 as BrokerId;
 const peer = 2 as BrokerId;

@@ -1,10 +1,10 @@
 /** B29: a log that differs from the majority's is detected, and its replica stops participating. */
 import { afterEach, expect, test } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { decodeFrame } from '../../../src/raft/codec.ts';
 import type { Entry } from '../../../src/raft/core/entry.ts';
 import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
 import type { Configuration } from '../../../src/raft/core/types.ts';
+import { decodeFrame } from '../../../src/raft/frames/codec.ts';
 import { brokers, Cluster, configurationOf, groupKey, replicaIdOf } from './cluster.ts';
 
 let cluster: Cluster;

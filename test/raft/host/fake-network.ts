@@ -1,8 +1,8 @@
 import { concat } from '../../../src/base/bytes.ts';
 import { type Environment, randomBelow } from '../../../src/base/environment.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { decodeFrame } from '../../../src/raft/codec.ts';
-import { decodeHeartbeat, encodeHeartbeat } from '../../../src/raft/heartbeat-codec.ts';
+import { decodeFrame } from '../../../src/raft/frames/codec.ts';
+import { decodeHeartbeat, encodeHeartbeat } from '../../../src/raft/liveness/heartbeat-codec.ts';
 import type { Lane, Peer, PeerReceiver, PeerTransport } from '../../../src/raft/types.ts';
 
 /** Delivers frames in memory, in order and with a delay. Brokers can be cut off from each other. */

@@ -2,8 +2,8 @@ import { beforeEach, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
 import type { HeartbeatRequest, HeartbeatResponse } from '../../../src/raft/core/types.ts';
-import { decodeHeartbeat, type NodeHeartbeat } from '../../../src/raft/heartbeat-codec.ts';
-import { GAP_MEMORY_MS, GROUPS_PER_TIMEOUT, Heartbeats } from '../../../src/raft/heartbeats.ts';
+import { decodeHeartbeat, type NodeHeartbeat } from '../../../src/raft/liveness/heartbeat-codec.ts';
+import { GAP_MEMORY_MS, GROUPS_PER_TIMEOUT, Heartbeats } from '../../../src/raft/liveness/heartbeats.ts';
 import type { Lane } from '../../../src/raft/types.ts';
 import { groupKey } from './cluster.ts';
 

@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from 'vitest';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
 import type { RaftCore } from '../../../src/raft/core/raft.ts';
-import { InSyncTracker } from '../../../src/raft/in-sync.ts';
+import { InSyncTracker } from '../../../src/raft/replica/in-sync.ts';
 import { brokers, configurationOf, replicaIdOf } from './cluster.ts';
 
 const [leader, second, third] = brokers as [BrokerId, BrokerId, BrokerId];

@@ -1,8 +1,8 @@
 /** A broker whose event loop spends a long time in one iteration tells its peers that it is only busy. */
 import { afterEach, expect, test } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { CALM_MS } from '../../../src/raft/heartbeats.ts';
-import { MAX_KEPT_ALIVE_MS } from '../../../src/raft/ticker.ts';
+import { CALM_MS } from '../../../src/raft/liveness/heartbeats.ts';
+import { MAX_KEPT_ALIVE_MS } from '../../../src/raft/loop/ticker.ts';
 import { brokers, Cluster } from './cluster.ts';
 
 let cluster: Cluster;

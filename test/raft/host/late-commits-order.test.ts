@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { LateCommits } from '../../../src/raft/late-commits.ts';
-import type { ReadyLoop } from '../../../src/raft/ready-loop.ts';
-import type { RaftReplica } from '../../../src/raft/replica.ts';
+import { LateCommits } from '../../../src/raft/loop/late-commits.ts';
+import type { ReadyLoop } from '../../../src/raft/loop/ready-loop.ts';
+import type { RaftReplica } from '../../../src/raft/replica/replica.ts';
 import { VirtualEnvironment } from './virtual-environment.ts';
 
 const leader = () => ({ closed: false, core: { lastIndex: 0 }, broadcastCommit: vi.fn() });

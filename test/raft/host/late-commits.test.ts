@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
-import { decodeFrame } from '../../../src/raft/codec.ts';
+import { decodeFrame } from '../../../src/raft/frames/codec.ts';
 import { brokers, Cluster } from './cluster.ts';
 
 let cluster: Cluster;

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
-import { decodeFrame } from '../../../src/raft/codec.ts';
+import { decodeFrame } from '../../../src/raft/frames/codec.ts';
 import { brokers, Cluster, replicaIdOf } from './cluster.ts';
 
 const never = new AbortController().signal;

@@ -3,8 +3,8 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { randomBelow } from '../../../src/base/environment.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
+import { MAX_BUSY_MS, MAX_START_MS } from '../../../src/raft/liveness/starts.ts';
 import type { RaftHostSettings } from '../../../src/raft/settings.ts';
-import { MAX_BUSY_MS, MAX_START_MS } from '../../../src/raft/starts.ts';
 import { seeds } from '../../seeds.ts';
 import { further } from '../../variants.ts';
 import { brokers, Cluster, configurationOf, groupKey, METADATA, RecordingOwner, replicaIdOf } from './cluster.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import type { RaftReplica } from '../../../src/raft/replica.ts';
+import type { RaftReplica } from '../../../src/raft/replica/replica.ts';
 import type { SimDisk } from '../../../src/testing/world/disk.ts';
 import { seeded } from '../../storage/fixture.ts';
 import { brokers, RecordingOwner } from './cluster.ts';

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { CHECKS_PER_ROUND, MAX_VISITS, Quiescence, WAKES_PER_TICK } from '../../../src/raft/quiescence.ts';
-import type { RaftReplica } from '../../../src/raft/replica.ts';
+import { CHECKS_PER_ROUND, MAX_VISITS, Quiescence, WAKES_PER_TICK } from '../../../src/raft/liveness/quiescence.ts';
+import type { RaftReplica } from '../../../src/raft/replica/replica.ts';
 import { groupKey } from './cluster.ts';
 
 const [here, there] = [1, 2] as [BrokerId, BrokerId];

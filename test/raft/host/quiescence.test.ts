@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { decodeFrame, encodeFrames } from '../../../src/raft/codec.ts';
 import type { Configuration, Message } from '../../../src/raft/core/types.ts';
-import { decodeHeartbeat } from '../../../src/raft/heartbeat-codec.ts';
+import { decodeFrame, encodeFrames } from '../../../src/raft/frames/codec.ts';
+import { decodeHeartbeat } from '../../../src/raft/liveness/heartbeat-codec.ts';
 import type { Lane } from '../../../src/raft/types.ts';
 import { brokers, Cluster, configurationOf, groupKey, replicaIdOf } from './cluster.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
-import { type DamagedSegment, Refetch } from '../../../src/raft/refetch.ts';
+import { type DamagedSegment, Refetch } from '../../../src/raft/repair/refetch.ts';
 import { chainOf } from '../../storage/fixture.ts';
 import { groupKey } from './cluster.ts';
 

@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { GroupKey } from '../../../src/base/ids.ts';
-import { Repairs } from '../../../src/raft/repairs.ts';
-import type { RaftReplica } from '../../../src/raft/replica.ts';
+import { Repairs } from '../../../src/raft/repair/repairs.ts';
+import type { RaftReplica } from '../../../src/raft/replica/replica.ts';
 import type { LogRepair } from '../../../src/storage/types.ts';
 import { outcome } from '../../rsm/fakes.ts';
 import { groupKey } from './cluster.ts';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { GroupKey, ReplicaId } from '../../../src/base/ids.ts';
-import { decodeSnapshotMessage, encodeSnapshotMessage, type SnapshotMessage } from '../../../src/raft/snapshot-codec.ts';
+import { decodeSnapshotMessage, encodeSnapshotMessage, type SnapshotMessage } from '../../../src/raft/snapshot/codec.ts';
 
 const uint53 = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER });
 const uint32 = fc.integer({ min: 0, max: 2 ** 32 - 1 });

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { messageOf } from '../../../src/base/errors.ts';
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import type { RaftReplica } from '../../../src/raft/replica.ts';
-import { installSnapshot, type SnapshotInstallOptions } from '../../../src/raft/snapshot-install.ts';
+import type { RaftReplica } from '../../../src/raft/replica/replica.ts';
+import { installSnapshot, type SnapshotInstallOptions } from '../../../src/raft/snapshot/install.ts';
 import { groupKey } from './cluster.ts';
 
 /** A replica with `writes` writes in flight, which complete when the log is drained. Events are recorded in order. */

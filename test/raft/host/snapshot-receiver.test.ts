@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId, GroupKey, ReplicaId } from '../../../src/base/ids.ts';
-import type { RaftReplica } from '../../../src/raft/replica.ts';
+import type { RaftReplica } from '../../../src/raft/replica/replica.ts';
 import { defaultRaftHostSettings } from '../../../src/raft/settings.ts';
-import type { SnapshotChunk, SnapshotMessage, SnapshotOffer, SnapshotPull } from '../../../src/raft/snapshot-codec.ts';
-import { SnapshotReceiver } from '../../../src/raft/snapshot-receiver.ts';
+import type { SnapshotChunk, SnapshotMessage, SnapshotOffer, SnapshotPull } from '../../../src/raft/snapshot/codec.ts';
+import { SnapshotReceiver } from '../../../src/raft/snapshot/receiver.ts';
 import type { SnapshotFile, Staging } from '../../../src/storage/types.ts';
 import { groupKey } from './cluster.ts';
 

@@ -2,10 +2,10 @@ import { describe, expect, test } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
 import { ByteRateLimiter } from '../../../src/base/rate-limiter.ts';
-import type { RaftReplica } from '../../../src/raft/replica.ts';
+import type { RaftReplica } from '../../../src/raft/replica/replica.ts';
 import { defaultRaftHostSettings } from '../../../src/raft/settings.ts';
-import type { SnapshotMessage, SnapshotOffer, SnapshotPull } from '../../../src/raft/snapshot-codec.ts';
-import { SnapshotSender } from '../../../src/raft/snapshot-sender.ts';
+import type { SnapshotMessage, SnapshotOffer, SnapshotPull } from '../../../src/raft/snapshot/codec.ts';
+import { SnapshotSender } from '../../../src/raft/snapshot/sender.ts';
 import { groupKey } from './cluster.ts';
 import { VirtualEnvironment } from './virtual-environment.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { randomBelow } from '../../../src/base/environment.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { decodeSnapshotMessage } from '../../../src/raft/snapshot-codec.ts';
+import { decodeSnapshotMessage } from '../../../src/raft/snapshot/codec.ts';
 import { seeds, upTo } from '../../seeds.ts';
 import { further } from '../../variants.ts';
 import { brokers } from './cluster.ts';

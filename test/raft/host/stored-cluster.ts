@@ -5,7 +5,7 @@ import type { BrokerId } from '../../../src/base/ids.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import { createRaftHost } from '../../../src/raft/raft-host.ts';
-import type { RaftReplica } from '../../../src/raft/replica.ts';
+import type { RaftReplica } from '../../../src/raft/replica/replica.ts';
 import { defaultRaftHostSettings, type RaftHostSettings } from '../../../src/raft/settings.ts';
 import type { RaftHost, Replica, ReplicaOwner } from '../../../src/raft/types.ts';
 import { initDirectory } from '../../../src/storage/directory/identity.ts';

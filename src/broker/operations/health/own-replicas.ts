@@ -4,8 +4,8 @@ import { FlotillaError } from '../../../base/errors.ts';
 import { compareGroupNames, type GroupName, METADATA_NAME, parseGroupName } from '../../../base/group-name.ts';
 import { encodeGroupKey, METADATA_GROUP, METADATA_TOPIC_ID, type ReplicaId, type TopicId } from '../../../base/ids.ts';
 import type { PartitionImage, TopicImage } from '../../../metadata/image.ts';
+import { type LogEnd, UnprovenLogError } from '../../../raft/replica/unproven-log.ts';
 import type { RaftHost, ReplicaDescription } from '../../../raft/types.ts';
-import { type LogEnd, UnprovenLogError } from '../../../raft/unproven-log.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { BrokerContext } from '../context.ts';
 

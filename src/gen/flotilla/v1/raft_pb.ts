@@ -54,7 +54,7 @@ export const ProveResponseSchema: GenMessage<ProveResponse> = /*@__PURE__*/
  */
 export type PeerFrame = Message<"flotilla.v1.PeerFrame"> & {
   /**
-   * Fixed layout: see src/raft/codec.ts, src/raft/heartbeat-codec.ts and src/raft/snapshot-codec.ts.
+   * Fixed layout: see src/raft/frames/codec.ts, src/raft/liveness/heartbeat-codec.ts and src/raft/snapshot/codec.ts.
    *
    * @generated from field: bytes payload = 1;
    */

@@ -1,0 +1,115 @@
+/**
+ * The frame format of the heartbeat lane. A broker sends one frame to each peer per heartbeat interval, for itself and their shared groups.
+ *
+ * Layout (big-endian):
+ *
+ *   0  u8   magic 0xF8
+ *   1  u8   version, 3
+ *   2  u8   flags: 1 diskFresh, 2 wake, 4 the loop is late (loopFresh is false), 8 the disk is nearly full (hasRoom is false),
+ *           16 numbersFrames
+ *   3  u8   reserved, 0
+ *   4  u32  number of messages
+ *   8  u64  incarnation of the sending process
+ *  16  u64  seq, which counts an incarnation's heartbeats to this peer from 1
+ *  24  u32  number of quiesced groups that the sender leads and shares with the receiver
+ *  28  u32  their hash (quiescence.ts)
+ *  32  u64  heardSeq
+ *  40  heartbeat and heartbeatResponse messages of active groups, laid out as in codec.ts
+ *
+ * Version 2 has no heardSeq. A peer gets it until its own heartbeats have the flag numbersFrames, which older releases ignore.
+ * Version 1 can still be read. Its header ends at byte 24, and it has no quiesced groups.
+ */
+import { FlotillaError } from '../../base/errors.ts';
+import { encodedBytes, FrameReader, FrameWriter, type GroupMessage } from '../frames/codec.ts';
+import type { Digest } from './quiescence.ts';
+
+const HEARTBEAT_MAGIC = 0xf8;
+const HEARTBEAT_VERSION = 3;
+const HEADER_BYTES = 32;
+const FLAG_DISK_FRESH = 1;
+const FLAG_WAKE = 2;
+const FLAG_LOOP_LATE = 4;
+const FLAG_NO_ROOM = 8;
+const FLAG_NUMBERS_FRAMES = 16;
+
+export interface NodeHeartbeat {
+  /** Differs for each process that runs on a data directory. */
+  readonly incarnation: number;
+  readonly seq: number;
+  /** True unless a flush of the write-ahead log has been waiting for long (hazard B38). */
+  readonly diskFresh: boolean;
+  /** True unless the sender's event loop is late. */
+  readonly loopFresh: boolean;
+  /** True if the sender's disk has room for records (hazard B37). */
+  readonly hasRoom: boolean;
+  /** Asks the receiver to wake the quiesced groups that it leads and shares with the sender, because the two disagree (hazard B39). */
+  readonly wake: boolean;
+  /** The quiesced groups that the sender leads and shares with the receiver. */
+  readonly quiesced: Digest;
+  /** Set if the sender reads version 3 of this format and of the raft lane's (lanes.ts). */
+  readonly numbersFrames?: true;
+  /** The `seq` of the last heartbeat that the sender has had from the receiver, or 0 if it takes the receiver for down. */
+  readonly heardSeq?: number;
+  /** Heartbeats and their responses, at most one of each per group. */
+  readonly messages: readonly GroupMessage[];
+}
+
+export function encodeHeartbeat(heartbeat: NodeHeartbeat): Uint8Array {
+  const { diskFresh, loopFresh, hasRoom, wake, numbersFrames, heardSeq } = heartbeat;
+  let size = HEADER_BYTES + (heardSeq === undefined ? 0 : 8);
+  for (const { message } of heartbeat.messages) size += encodedBytes(message);
+  const writer = new FrameWriter(size);
+  writer.u8(HEARTBEAT_MAGIC);
+  writer.u8(heardSeq === undefined ? 2 : HEARTBEAT_VERSION);
+  const health = (diskFresh ? FLAG_DISK_FRESH : 0) | (loopFresh ? 0 : FLAG_LOOP_LATE) | (hasRoom ? 0 : FLAG_NO_ROOM);
+  writer.u8(health | (wake ? FLAG_WAKE : 0) | (numbersFrames ? FLAG_NUMBERS_FRAMES : 0));
+  writer.u8(0);
+  writer.u32(heartbeat.messages.length);
+  writer.u64(heartbeat.incarnation);
+  writer.u64(heartbeat.seq);
+  writer.u32(heartbeat.quiesced.count);
+  writer.u32(heartbeat.quiesced.hash);
+  if (heardSeq !== undefined) writer.u64(heardSeq);
+  for (const { group, message } of heartbeat.messages) writer.message(group, message);
+  return writer.bytes;
+}
+
+/** @throws FlotillaError CORRUPT_MESSAGE for bytes that no broker of this version sends. */
+export function decodeHeartbeat(frame: Uint8Array): NodeHeartbeat {
+  const reader = new FrameReader(frame);
+  if (reader.u8() !== HEARTBEAT_MAGIC) throw corrupt('it is not a heartbeat frame');
+  const version = reader.u8();
+  if (version < 1 || version > HEARTBEAT_VERSION)
+    throw corrupt(`its version is ${version}, but this broker supports 1 to ${HEARTBEAT_VERSION}`);
+  const flags = reader.u8();
+  reader.zero(1);
+  const count = reader.u32();
+  const incarnation = reader.u64();
+  const seq = reader.u64();
+  const quiesced = version === 1 ? { count: 0, hash: 0 } : { count: reader.u32(), hash: reader.u32() };
+  const heard = version === HEARTBEAT_VERSION && { heardSeq: reader.u64() };
+  const messages = reader.messages(count);
+  reader.end();
+  if (messages.some(({ message }) => message.type !== 'heartbeat' && message.type !== 'heartbeatResponse')) {
+    throw corrupt('it carries messages that belong to the raft lane');
+  }
+  return {
+    incarnation,
+    seq,
+    diskFresh: (flags & FLAG_DISK_FRESH) !== 0,
+    loopFresh: (flags & FLAG_LOOP_LATE) === 0,
+    hasRoom: (flags & FLAG_NO_ROOM) === 0,
+    wake: (flags & FLAG_WAKE) !== 0,
+    quiesced,
+    ...((flags & FLAG_NUMBERS_FRAMES) !== 0 && { numbersFrames: true }),
+    ...heard,
+    messages,
+  };
+}
+
+function corrupt(what: string): FlotillaError {
+  return new FlotillaError(
+    'CORRUPT_MESSAGE',
+    `Dropped a heartbeat from a peer: ${what}. If this repeats, check that all brokers run the same version.`,
+  );
+}

@@ -1,0 +1,101 @@
+/**
+ * Tells the groups that a peer is down, at a pace that this broker can bear. Thousands of elections at once would delay each other and
+ * everything else. A group that has not been told yet stays at rest and costs nothing.
+ *
+ * If the peer was only paused, the groups that are still waiting are never told. A pause thus costs few elections, however many groups the
+ * peer leads.
+ */
+import { type BrokerId, METADATA_GROUP } from '../../base/ids.ts';
+import type { RaftReplica } from '../replica/replica.ts';
+import { CAMPAIGN_PACE_MS, type RaftHostSettings } from '../settings.ts';
+import type { Quiescence } from './quiescence.ts';
+import type { Starts } from './starts.ts';
+
+export interface OutageOptions {
+  readonly settings: Pick<RaftHostSettings, 'campaignsPerPace'>;
+  readonly replicas: () => Iterable<RaftReplica>;
+  readonly quiescence: Quiescence;
+  readonly starts: Starts;
+  readonly isAlive: (broker: BrokerId) => boolean;
+}
+
+interface Outage {
+  /** The groups that the peer led and that have not been told, in order, with their terms. */
+  readonly orphans: Map<RaftReplica, number>;
+  /** True if the peer's process was replaced, so that its leaderships are gone although it is alive. */
+  readonly isReplaced: boolean;
+  untilPaceMs: number;
+}
+
+export class Outages {
+  readonly #options: OutageOptions;
+  readonly #outages = new Map<BrokerId, Outage>();
+
+  constructor(options: OutageOptions) {
+    this.#options = options;
+  }
+
+  begin(broker: BrokerId, isReplaced: boolean): void {
+    const led = [...this.#options.replicas()].filter((replica) => replica.leaderBroker === broker);
+    const ranks = Map.groupBy(led, rankOf);
+    const orphans = new Map([0, 1, 2, 3].flatMap((rank) => ranks.get(rank) ?? []).map((replica) => [replica, replica.core.term]));
+    const outage = { orphans, isReplaced: isReplaced || this.#outages.get(broker)?.isReplaced === true, untilPaceMs: 0 };
+    this.#outages.set(broker, outage);
+    // The new process knows nothing of the groups that are led here, and will soon ask for them.
+    if (isReplaced) this.#tellOthers(broker);
+    else for (const replica of [...this.#options.quiescence.active]) if (!orphans.has(replica)) replica.peerDown(broker);
+    this.#pace(broker, outage);
+  }
+
+  /** Whether the group waits to be told. It must not tick meanwhile, or it would campaign out of turn. */
+  holds(replica: RaftReplica): boolean {
+    for (const { orphans } of this.#outages.values()) if (orphans.get(replica) === replica.core.term) return true;
+    return false;
+  }
+
+  advance(ms: number): void {
+    for (const [broker, outage] of this.#outages) {
+      outage.untilPaceMs -= ms;
+      if (this.#options.isAlive(broker) && !outage.isReplaced) this.#outages.delete(broker);
+      else if (outage.untilPaceMs <= 0) this.#pace(broker, outage);
+    }
+  }
+
+  #pace(broker: BrokerId, outage: Outage): void {
+    const { settings, quiescence, starts, isAlive } = this.#options;
+    const { orphans } = outage;
+    outage.untilPaceMs = CAMPAIGN_PACE_MS;
+    let left = settings.campaignsPerPace;
+    for (const replica of orphans.keys()) {
+      if (left-- === 0 || (starts.isFull && rankOf(replica) > 1)) break;
+      this.#tell(broker, outage, replica);
+    }
+    // Another survivor has asked these for their vote, and they would refuse it for an election timeout.
+    for (const replica of [...quiescence.active]) if (orphans.has(replica) && replica.holdsVote) this.#tell(broker, outage, replica);
+    if (orphans.size > 0) return;
+    this.#outages.delete(broker);
+    if (!isAlive(broker)) this.#tellOthers(broker);
+  }
+
+  #tell(broker: BrokerId, { orphans }: Outage, replica: RaftReplica): void {
+    const isLed = !replica.closed && replica.leaderBroker === broker && replica.core.term === orphans.get(replica);
+    orphans.delete(replica);
+    if (!isLed) return;
+    replica.peerDown(broker);
+    this.#options.starts.add(replica);
+  }
+
+  /** The groups that the peer did not lead go on without it. They can wait, because they need no election. */
+  #tellOthers(broker: BrokerId): void {
+    const { quiescence, replicas } = this.#options;
+    quiescence.lost(broker);
+    for (const replica of replicas()) if (replica.leaderBroker !== broker) replica.peerDown(broker);
+  }
+}
+
+/** Groups that others depend on go first, and then those that producers are waiting for. */
+function rankOf({ group, internal, isBusy }: RaftReplica): number {
+  if (group === METADATA_GROUP) return 0;
+  if (internal) return 1;
+  return isBusy ? 2 : 3;
+}

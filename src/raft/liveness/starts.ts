@@ -1,0 +1,70 @@
+/**
+ * Paces the groups that open, and those that have lost their leader (outages.ts). Such a group costs ticks, votes and heartbeats until it
+ * has a leader and rests. If a broker opened 100,000 at once, they would delay each other's elections, and the fastest broker would win
+ * those that were meant for the others.
+ */
+import type { RaftReplica, ReplicaHost } from '../replica/replica.ts';
+import type { RaftHostSettings } from '../settings.ts';
+import type { RaftHost } from '../types.ts';
+
+/** A group counts as starting for at most this much running time, so that groups without a majority do not keep the others closed. */
+export const MAX_START_MS = 3_000;
+/** While the broker that should lead a new group is busy, the group waits this much longer for it. */
+export const MAX_BUSY_MS = 12_000;
+
+type Host = Pick<RaftHost, 'isAlive' | 'isBusy'> & Pick<ReplicaHost, 'runningMs'>;
+
+export class Starts {
+  readonly #settings: Pick<RaftHostSettings, 'maxStartingGroups'>;
+  readonly #host: Host;
+  /** The running time at which each stops counting. */
+  readonly #starting = new Map<RaftReplica, number>();
+  #room: PromiseWithResolvers<void> | undefined;
+
+  constructor(settings: Pick<RaftHostSettings, 'maxStartingGroups'>, host: Host) {
+    this.#settings = settings;
+    this.#host = host;
+  }
+
+  get isFull(): boolean {
+    return this.#starting.size >= this.#settings.maxStartingGroups;
+  }
+
+  /** Returns undefined if a group may open now. All callers that wait continue together, so they must limit their own number. */
+  untilRoom(): Promise<void> | undefined {
+    if (!this.isFull) return undefined;
+    this.#room ??= Promise.withResolvers();
+    return this.#room.promise;
+  }
+
+  add(replica: RaftReplica): void {
+    this.#starting.set(replica, this.#host.runningMs + MAX_START_MS);
+  }
+
+  /** Whether the replica still leaves a new group's first election to the chosen leader, whose broker may not have opened it yet. */
+  defers(replica: RaftReplica): boolean {
+    if (replica.core.term > 0) return false;
+    const { firstLeader } = replica.options;
+    return firstLeader !== undefined && this.#starting.has(replica) && this.#host.isAlive(firstLeader);
+  }
+
+  /** Called after each tick. */
+  advance(): void {
+    const { runningMs } = this.#host;
+    for (const [replica, untilMs] of this.#starting)
+      if (replica.closed || replica.quiesced || this.#isOverdue(replica, runningMs - untilMs)) this.#starting.delete(replica);
+    if (!this.isFull) this.release();
+  }
+
+  #isOverdue(replica: RaftReplica, overdueMs: number): boolean {
+    if (overdueMs < 0) return false;
+    const { firstLeader } = replica.options;
+    return overdueMs >= MAX_BUSY_MS || firstLeader === undefined || !this.defers(replica) || !this.#host.isBusy(firstLeader);
+  }
+
+  /** Ends all waits. */
+  release(): void {
+    this.#room?.resolve();
+    this.#room = undefined;
+  }
+}

@@ -1,0 +1,163 @@
+/**
+ * Supplies entries to followers that lag so far that the core no longer has them in memory. Entries are read from segments in large runs,
+ * with one read per follower at a time. The next read overlaps with sending the previous one.
+ *
+ * All reads share a budget, so that a returning broker does not crowd out other work. It limits the bytes being read and the bytes per
+ * second. Reads also count against the throttle for everything that this broker sends to replicas that are catching up.
+ *
+ * The follower with the least lag goes first, because it finishes and restores its group's majority soonest. Every {@link OLDEST_EVERY}th
+ * read goes to the longest-waiting request instead, so followers that are far behind never starve.
+ */
+
+import type { Clock, Logger, Scheduler } from '../../base/environment.ts';
+import { messageOf } from '../../base/errors.ts';
+import { formatGroupKey } from '../../base/ids.ts';
+import { ByteRateLimiter, MAX_RATE_WAIT_MS } from '../../base/rate-limiter.ts';
+import { Timers } from '../../base/timers.ts';
+import type { Entry } from '../core/entry.ts';
+import { entrySize } from '../core/entry-codec.ts';
+import type { EntriesReadRequest } from '../core/types.ts';
+import type { RaftReplica } from '../replica/replica.ts';
+import type { RaftHostSettings } from '../settings.ts';
+
+/** The pause before a failed read is reported to the core, which asks again immediately. */
+const RETRY_MS = 500;
+const OLDEST_EVERY = 4;
+/**
+ * Reads in flight, together and individually, are limited to this much time at the rate. Otherwise a low rate would hold only on average.
+ */
+const MAX_AHEAD_MS = 250;
+/** The minimum size of a read, however low the rate is. */
+const MIN_READ_BYTES = 64 * 1024;
+
+export interface CatchUpOptions {
+  readonly scheduler: Pick<Scheduler, 'after'> & Pick<Clock, 'monotonicMs'>;
+  readonly log: Logger;
+  /** Read on each use. */
+  readonly settings: Pick<RaftHostSettings, 'maxCatchUpBytes' | 'catchUpBytesPerSecond' | 'throttledBytesPerSecond'>;
+  /** The throttle shared by all traffic to replicas that are catching up. */
+  readonly throttle: ByteRateLimiter;
+}
+
+interface Request {
+  readonly replica: RaftReplica;
+  readonly wanted: EntriesReadRequest;
+}
+
+export class CatchUp {
+  readonly #options: CatchUpOptions;
+  /** Limits the bytes read per second. */
+  readonly #rate: ByteRateLimiter;
+  /** In order of arrival. */
+  #queue: Request[] = [];
+  /** The number of bytes being read. */
+  #bytes = 0;
+  #started = 0;
+  #waiting = false;
+  readonly #timers: Timers;
+  /** The number of followers with a read in flight or queued. */
+  #inFlight = 0;
+  #stopped = false;
+
+  constructor(options: CatchUpOptions) {
+    this.#options = options;
+    this.#timers = new Timers(options.scheduler);
+    this.#rate = new ByteRateLimiter(() => options.settings.catchUpBytesPerSecond);
+  }
+
+  get inFlight(): number {
+    return this.#inFlight;
+  }
+
+  /** Stops starting reads. */
+  stop(): void {
+    this.#stopped = true;
+    this.#inFlight -= this.#queue.length;
+    this.#queue = [];
+    this.#timers.close();
+  }
+
+  /** Reads the entries and supplies them to the core, when the budget allows. */
+  request(replica: RaftReplica, wanted: EntriesReadRequest): void {
+    if (this.#stopped || replica.reading.has(wanted.to)) return;
+    replica.reading = new Set([...replica.reading, wanted.to]);
+    this.#queue.push({ replica, wanted });
+    this.#inFlight++;
+    this.#startReads();
+  }
+
+  /**
+   * `dueMs` is when the queued reads were due to start. A busy broker's timer fires late. That delay must not count as idle time, or the
+   * rate would never be reached.
+   */
+  #startReads(dueMs = Number.POSITIVE_INFINITY): void {
+    const { scheduler, throttle } = this.#options;
+    const limit = this.#maxBytes();
+    while (this.#queue.length > 0 && (this.#bytes === 0 || this.#bytes < limit) && !this.#waiting) {
+      const nowMs = scheduler.monotonicMs();
+      const waitMs = Math.max(this.#rate.waitMs(nowMs), throttle.waitMs(nowMs));
+      if (waitMs > 0) {
+        this.#waiting = true;
+        this.#timers.after(Math.min(waitMs, MAX_RATE_WAIT_MS), () => {
+          this.#waiting = false;
+          this.#startReads(nowMs + waitMs);
+        });
+        return;
+      }
+      const { replica, wanted } = this.#next();
+      const maxBytes = Math.min(wanted.maxBytes, Math.max(limit, MIN_READ_BYTES));
+      this.#bytes += maxBytes;
+      void this.#read({ replica, wanted: { ...wanted, maxBytes } }, Math.max(nowMs - MAX_AHEAD_MS, Math.min(nowMs, dueMs)));
+    }
+  }
+
+  /** Returns the limit on bytes being read at the same time. */
+  #maxBytes(): number {
+    const { maxCatchUpBytes, catchUpBytesPerSecond, throttledBytesPerSecond } = this.#options.settings;
+    return Math.min(maxCatchUpBytes, (Math.min(catchUpBytesPerSecond, throttledBytesPerSecond) * MAX_AHEAD_MS) / 1000);
+  }
+
+  #next(): Request {
+    let chosen = 0;
+    if (++this.#started % OLDEST_EVERY !== 0) {
+      for (let at = 1; at < this.#queue.length; at++) if (lagOf(this.#queue[at]) < lagOf(this.#queue[chosen])) chosen = at;
+    }
+    return this.#queue.splice(chosen, 1)[0] as Request;
+  }
+
+  async #read({ replica, wanted }: Request, sinceMs: number): Promise<void> {
+    const entries = await this.#entries(replica, wanted);
+    replica.reading = new Set([...replica.reading].filter((to) => to !== wanted.to));
+    this.#bytes -= wanted.maxBytes;
+    this.#inFlight--;
+    this.#charge(entries ?? [], sinceMs);
+    if (entries !== undefined) replica.supply(wanted.to, entries);
+    else this.#timers.after(RETRY_MS, () => replica.supply(wanted.to, []));
+    this.#startReads();
+  }
+
+  /** Charges the bytes from the time the read began, so that the time spent reading does not count as idle time. */
+  #charge(entries: readonly Entry[], sinceMs: number): void {
+    let bytes = 0;
+    for (const entry of entries) bytes += entrySize(entry);
+    this.#rate.take(bytes, sinceMs);
+    this.#options.throttle.take(bytes, sinceMs);
+  }
+
+  /** Returns undefined if the read failed. */
+  async #entries(replica: RaftReplica, wanted: EntriesReadRequest): Promise<readonly Entry[] | undefined> {
+    if (replica.closed) return [];
+    try {
+      return await replica.log.readEntries(wanted.fromIndex, wanted.maxBytes);
+    } catch (error) {
+      const { log } = this.#options;
+      log.warn('catch-up.read-failed', { group: formatGroupKey(replica.group), from: wanted.fromIndex, error: messageOf(error) });
+      return undefined;
+    }
+  }
+}
+
+/** Returns how many entries the follower is behind. */
+function lagOf(request: Request | undefined): number {
+  return request === undefined ? Number.POSITIVE_INFINITY : request.replica.lastIndex - request.wanted.fromIndex;
+}

@@ -1,0 +1,97 @@
+/** Creates a replica's core from its log and the host's settings. */
+import type { Random } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { type BrokerId, type DirectoryId, formatGroupKey, METADATA_GROUP } from '../../base/ids.ts';
+import type { OpenedLog } from '../../storage/types.ts';
+import { membersOf } from '../core/configuration.ts';
+import type { LaneState } from '../core/lane.ts';
+import { RaftCore } from '../core/raft.ts';
+import type { RaftOptions } from '../core/types.ts';
+import type { RaftHostSettings } from '../settings.ts';
+import type { CoreOptions, MakeCore } from '../types.ts';
+import { UnprovenLogError } from './unproven-log.ts';
+
+/**
+ * Probation numbers (see RaftOptions.probation) are u32 on the wire and must be new each time. Each incarnation gets its own range of them.
+ */
+const MAX_PROBATION = 2 ** 31;
+const PROBATIONS_PER_INCARNATION = 1024;
+
+/** See RaftHostOptions. */
+export interface CoreFactoryOptions {
+  readonly environment: Random;
+  readonly brokerId: BrokerId;
+  readonly directoryId: DirectoryId;
+  readonly incarnation: number;
+  readonly settings: RaftHostSettings;
+  readonly makeCore?: MakeCore | undefined;
+}
+
+export class CoreFactory {
+  readonly #options: CoreFactoryOptions;
+  /** The number of the newest probation on this broker. */
+  #probation: number;
+  /** Shared by all cores. */
+  readonly #uint32 = () => this.#options.environment.uint32();
+  readonly #isAway: (broker: BrokerId) => boolean;
+  readonly #laneTo: (broker: BrokerId) => LaneState;
+
+  constructor(options: CoreFactoryOptions, isAway: (broker: BrokerId) => boolean, laneTo: (broker: BrokerId) => LaneState) {
+    this.#options = options;
+    this.#isAway = isAway;
+    this.#laneTo = laneTo;
+    this.#probation = (options.incarnation * PROBATIONS_PER_INCARNATION) % MAX_PROBATION;
+  }
+
+  /**
+   * Takes a new number. If it were reused, a leader that missed the end of the last probation would count entries that the replica has
+   * lost.
+   */
+  beginProbation(): void {
+    this.#probation++;
+  }
+
+  /**
+   * @throws FlotillaError STORAGE_ERROR if the log cannot be proved intact and the replica may not return without it.
+   * @throws FlotillaError DATA_DIRECTORY if the replica belongs to another broker or directory (hazard B14).
+   */
+  create(options: CoreOptions, opened: OpenedLog): RaftCore {
+    const { log, tail, hardState, whole } = opened;
+    const { group, replicaId, mayReturn = false } = options;
+    if (!whole && !mayReturn) throw new UnprovenLogError(group, opened);
+    const { brokerId, directoryId } = this.#options;
+    // The core itself reads the configurations in the tail, because they may still be truncated.
+    const { configuration, index: configurationIndex } = log.configuration ?? { configuration: options.configuration, index: 0 };
+    const self = membersOf(configuration).find((member) => member.replicaId === replicaId);
+    if (self !== undefined && (self.brokerId !== brokerId || self.directoryId !== directoryId)) {
+      throw new FlotillaError(
+        'DATA_DIRECTORY',
+        `Replica ${replicaId} of ${formatGroupKey(group)} belongs to directory ${self.directoryId} of broker ${self.brokerId}, not to this one. ` +
+          'Restore that directory, or have the replica replaced.',
+      );
+    }
+    const { settings, makeCore = (given: RaftOptions) => new RaftCore(given) } = this.#options;
+    const core: RaftOptions = {
+      id: replicaId,
+      hardState,
+      configuration,
+      configurationIndex,
+      log: { ...log.initial, tail },
+      electionTicks: settings.electionTicks,
+      heartbeatTicks: Math.max(1, Math.round(settings.heartbeatMs / settings.tickMs)),
+      quiesceTicks: Math.ceil(settings.quiesceAfterMs / settings.tickMs),
+      probation: whole ? 0 : this.#probation,
+      uint32: this.#uint32,
+      isAway: this.#isAway,
+      laneTo: this.#laneTo,
+      // Metadata commits are never delayed, because all brokers act on them.
+      tellsCommitsLate: group !== METADATA_GROUP && settings.lateCommitMs > 0,
+      maxAppendBytes: settings.maxAppendBytes,
+      maxInflightBytes: settings.maxInflightBytes,
+      maxInflightMessages: settings.maxInflightMessages,
+      maxUncommittedBytes: settings.maxUncommittedBytes,
+      maxWindowBytes: settings.maxWindowBytes,
+    };
+    return makeCore(core, options.group);
+  }
+}

@@ -1,0 +1,126 @@
+/** Calls that wait on a leader: reads waiting for a majority to confirm it (ReadIndex), and leadership transfers. */
+import type { FlotillaError } from '../../base/errors.ts';
+import { formatGroupKey, type GroupKey, type ReplicaId } from '../../base/ids.ts';
+import type { RaftHostSettings } from '../settings.ts';
+import { type Deadlines, waitFor } from '../wait.ts';
+
+interface PendingRead {
+  readonly resolve: (index: number) => void;
+  readonly reject: (error: FlotillaError) => void;
+}
+
+interface PendingTransfer extends PendingRead {
+  readonly to: ReplicaId;
+  /** See TransferOptions. */
+  readonly anyLeader: boolean;
+}
+
+interface Host {
+  readonly settings: Pick<RaftHostSettings, 'readTimeoutMs' | 'transferTimeoutMs'>;
+  readonly deadlines: Deadlines;
+}
+
+export class LeaderRequests {
+  readonly #group: GroupKey;
+  readonly #host: Host;
+  /** Rounds of ReadIndex in flight, by context. */
+  readonly #rounds = new Map<number, PendingRead[]>();
+  #nextContext = 1;
+  /** The round begun in this turn, which all of the turn's readers share. */
+  #openRound: PendingRead[] | undefined;
+  /** Allocated lazily, because thousands of groups serve reads but few transfer leadership. */
+  #transfers: Set<PendingTransfer> | undefined;
+
+  constructor(group: GroupKey, host: Host) {
+    this.#group = group;
+    this.#host = host;
+  }
+
+  /** Joins this turn's round, calling `begin` for the first reader. Resolves with the index that a majority confirmed. */
+  read(signal: AbortSignal, begin: (context: number) => void): Promise<number> {
+    return waitFor<number>(this.#host.deadlines, {
+      signal,
+      timeoutMs: this.#host.settings.readTimeoutMs,
+      timeout: `No majority of ${formatGroupKey(this.#group)} confirmed its leader in time. Try again. If this persists, check that its brokers can reach each other.`,
+      start: (resolve, reject) => this.#join({ resolve, reject }, begin),
+    });
+  }
+
+  /** Returns a function that removes the reader. */
+  #join(read: PendingRead, begin: (context: number) => void): () => void {
+    if (this.#openRound === undefined) {
+      const context = this.#nextContext++;
+      begin(context);
+      this.#openRound = [];
+      this.#rounds.set(context, this.#openRound);
+    }
+    const round = this.#openRound;
+    round.push(read);
+    return () => {
+      round.splice(round.indexOf(read), 1);
+    };
+  }
+
+  /** Closes the open round. Later readers need a new one. */
+  closeRound(): void {
+    this.#openRound = undefined;
+  }
+
+  /** Resolves a round that a majority confirmed. `index` is the commit index from when the round began. */
+  confirmed(context: number, index: number): void {
+    const round = this.#rounds.get(context);
+    if (round === undefined) return;
+    this.#rounds.delete(context);
+    for (const { resolve } of [...round]) resolve(index);
+  }
+
+  /** Waits for the end of a transfer that has begun. */
+  transfer(to: ReplicaId, anyLeader: boolean, signal: AbortSignal): Promise<unknown> {
+    return waitFor<number>(this.#host.deadlines, {
+      signal,
+      timeoutMs: this.#host.settings.transferTimeoutMs,
+      timeout: `Replica ${to} did not take over ${formatGroupKey(this.#group)} in time. It may be lagging, or its broker may be unreachable.`,
+      start: (resolve, reject) => {
+        const transfer = { to, anyLeader, resolve, reject };
+        this.#transfers ??= new Set();
+        this.#transfers.add(transfer);
+        return () => this.#transfers?.delete(transfer);
+      },
+    });
+  }
+
+  /** Rejects the transfers whose target is gone. */
+  rejectTransfers(isGone: (to: ReplicaId) => boolean, error: () => FlotillaError): void {
+    for (const transfer of this.#transfers ?? []) {
+      if (!isGone(transfer.to)) continue;
+      this.#transfers?.delete(transfer);
+      transfer.reject(error());
+    }
+  }
+
+  /** Called when this replica stops leading. Reads fail and must go to the next leader. Transfers that accept any leader succeed. */
+  leadershipLost(error: FlotillaError): void {
+    for (const transfer of this.#transfers ?? []) if (transfer.anyLeader) transfer.resolve(0);
+    this.#rejectReads(error);
+  }
+
+  /** Called when the leader of a later term is known. The transfers to it succeed, and the others fail. */
+  elected(leader: ReplicaId, error: () => FlotillaError): void {
+    this.rejectTransfers((to) => to !== leader, error);
+    for (const transfer of this.#transfers ?? []) transfer.resolve(0);
+    this.#transfers = undefined;
+  }
+
+  rejectAll(error: FlotillaError): void {
+    this.#rejectReads(error);
+    for (const { reject } of this.#transfers ?? []) reject(error);
+    this.#transfers = undefined;
+  }
+
+  #rejectReads(error: FlotillaError): void {
+    const waiting = [...this.#rounds.values()].flat();
+    this.#rounds.clear();
+    this.#openRound = undefined;
+    for (const { reject } of waiting) reject(error);
+  }
+}

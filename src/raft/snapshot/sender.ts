@@ -1,0 +1,210 @@
+/**
+ * Sends snapshots. A snapshot is offered to a follower, which pulls it chunk by chunk. The number of transfers and their total rate are
+ * limited, so that appends and producers are not starved. A transfer is abandoned if the follower stops pulling or leaves the group. The
+ * core asks again if the follower still needs a snapshot.
+ */
+
+import type { Environment, Logger, Timer } from '../../base/environment.ts';
+import { messageOf } from '../../base/errors.ts';
+import { type BrokerId, formatGroupKey, type ReplicaId } from '../../base/ids.ts';
+import { ByteRateLimiter, MAX_RATE_WAIT_MS } from '../../base/rate-limiter.ts';
+import type { LogSnapshot } from '../../storage/types.ts';
+import type { RaftReplica } from '../replica/replica.ts';
+import type { RaftHostSettings } from '../settings.ts';
+import type { SnapshotDone, SnapshotMessage, SnapshotPull } from './codec.ts';
+
+export interface SnapshotSenderOptions {
+  readonly environment: Pick<Environment, 'monotonicMs' | 'after' | 'uint32'>;
+  readonly settings: RaftHostSettings;
+  readonly log: Logger;
+  /** The throttle shared by all traffic to replicas that are catching up. */
+  readonly throttle: ByteRateLimiter;
+  readonly send: (to: BrokerId, message: SnapshotMessage) => void;
+  /** Called if a follower could not use a snapshot. The local copy may be corrupt. */
+  readonly onRejected: (replica: RaftReplica) => void;
+}
+
+/** One follower's snapshot. */
+interface Transfer {
+  readonly replica: RaftReplica;
+  readonly to: ReplicaId;
+  readonly id: number;
+  /** False for a replica that pulls, and is a member only by a configuration that this replica lacks. */
+  readonly wasMember: boolean;
+  /** Undefined while the transfer is queued or the snapshot is being opened. */
+  snapshot: LogSnapshot | undefined;
+  started: boolean;
+  /** Milliseconds since the follower last pulled, and since it was last offered. */
+  idleMs: number;
+  sinceOfferMs: number;
+}
+
+export class SnapshotSender {
+  readonly #options: SnapshotSenderOptions;
+  /** A chunk is sent once the rate has covered the chunks before it. */
+  readonly #rate: ByteRateLimiter;
+  /** The queued chunks, keyed by name because a follower that waits for long asks again. */
+  readonly #chunks = new Map<string, { readonly transfer: Transfer; readonly pull: SnapshotPull }>();
+  #timer: Timer | undefined;
+  /** In order of request. */
+  readonly #transfers = new Map<string, Transfer>();
+
+  constructor(options: SnapshotSenderOptions) {
+    this.#options = options;
+    this.#rate = new ByteRateLimiter(() => options.settings.snapshotBytesPerSecond);
+  }
+
+  get inFlight(): number {
+    return this.#transfers.size;
+  }
+
+  /** Starts a snapshot for a follower. A transfer that is already in flight continues, even if the leader's term has changed. */
+  wanted(replica: RaftReplica, to: ReplicaId): void {
+    const key = keyOf(replica, to);
+    if (this.#transfers.has(key)) return;
+    const { environment } = this.#options;
+    const id = (environment.uint32() & 0xfffff) * 2 ** 32 + environment.uint32();
+    const wasMember = replica.hasMember(to);
+    this.#transfers.set(key, { replica, to, id, wasMember, snapshot: undefined, started: false, idleMs: 0, sinceOfferMs: 0 });
+    this.#startNext();
+  }
+
+  received(from: BrokerId, message: SnapshotPull | SnapshotDone): void {
+    const transfer = this.#find(message);
+    if (transfer?.snapshot === undefined || transfer.replica.brokerOf(transfer.to) !== from) {
+      const { group, to, id } = message;
+      this.#options.send(from, { type: 'gone', group, from: to, to: message.from, id });
+    } else if (message.type === 'done') {
+      if (message.failed) this.#options.onRejected(transfer.replica);
+      this.#end(transfer, message.failed ? undefined : transfer.snapshot.lastIndex);
+    } else {
+      transfer.idleMs = 0;
+      this.#serve(transfer, transfer.snapshot, message);
+    }
+  }
+
+  advance(ms: number): void {
+    const { snapshotTimeoutMs, snapshotRetryMs } = this.#options.settings;
+    for (const transfer of [...this.#transfers.values()]) {
+      if (transfer.replica.closed || (transfer.wasMember && !transfer.replica.hasMember(transfer.to))) {
+        this.#end(transfer, undefined);
+        continue;
+      }
+      if (transfer.snapshot === undefined) continue;
+      transfer.idleMs += ms;
+      transfer.sinceOfferMs += ms;
+      if (transfer.idleMs >= snapshotTimeoutMs) this.#end(transfer, undefined);
+      else if (transfer.idleMs >= snapshotRetryMs && transfer.sinceOfferMs >= snapshotRetryMs) this.#offer(transfer, transfer.snapshot);
+    }
+  }
+
+  stop(): void {
+    for (const { snapshot } of this.#transfers.values()) snapshot?.release();
+    this.#transfers.clear();
+    this.#chunks.clear();
+    this.#timer?.cancel();
+  }
+
+  #find({ group, from, id }: SnapshotMessage): Transfer | undefined {
+    const transfer = this.#transfers.get(`${group}/${from}`);
+    return transfer?.id === id ? transfer : undefined;
+  }
+
+  #startNext(): void {
+    let running = 0;
+    for (const transfer of this.#transfers.values()) {
+      if (running >= this.#options.settings.maxSnapshotTransfers) return;
+      running++;
+      if (transfer.started) continue;
+      transfer.started = true;
+      void this.#start(transfer);
+    }
+  }
+
+  async #start(transfer: Transfer): Promise<void> {
+    const { replica, to } = transfer;
+    let snapshot: LogSnapshot | undefined;
+    try {
+      snapshot = await replica.log.openSnapshot();
+    } catch (error) {
+      this.#options.log.warn('snapshot.open-failed', { group: formatGroupKey(replica.group), to, error: messageOf(error) });
+    }
+    if (snapshot === undefined || this.#transfers.get(keyOf(replica, to)) !== transfer) {
+      snapshot?.release();
+      this.#end(transfer, undefined);
+      return;
+    }
+    transfer.snapshot = snapshot;
+    this.#options.log.info('snapshot.offered', { group: formatGroupKey(replica.group), to, index: snapshot.lastIndex });
+    this.#offer(transfer, snapshot);
+  }
+
+  #offer(transfer: Transfer, { lastIndex, lastTerm, files }: LogSnapshot): void {
+    transfer.sinceOfferMs = 0;
+    this.#send(transfer, { type: 'offer', ...envelopeOf(transfer), lastIndex, lastTerm, files });
+  }
+
+  #serve(transfer: Transfer, snapshot: LogSnapshot, pull: SnapshotPull): void {
+    const { snapshotChunkBytes, maxSnapshotTransfers, snapshotWindowChunks } = this.#options.settings;
+    const size = snapshot.files[pull.file]?.length ?? 0;
+    if (pull.length === 0 || pull.length > snapshotChunkBytes || pull.position + pull.length > size) return;
+    // The limit is doubled because the queue may hold as many chunks again from transfers that have ended.
+    if (this.#chunks.size >= 2 * maxSnapshotTransfers * snapshotWindowChunks) return;
+    this.#chunks.set(`${keyOf(transfer.replica, transfer.to)}/${pull.file}/${pull.position}`, { transfer, pull });
+    if (this.#timer === undefined) this.#sendChunks();
+  }
+
+  #sendChunks(): void {
+    const { environment, throttle } = this.#options;
+    this.#timer = undefined;
+    for (const [name, { transfer, pull }] of this.#chunks) {
+      const nowMs = environment.monotonicMs();
+      const waitMs = Math.max(this.#rate.waitMs(nowMs), throttle.waitMs(nowMs));
+      if (waitMs > 0) {
+        this.#timer = environment.after(Math.min(waitMs, MAX_RATE_WAIT_MS), () => this.#sendChunks());
+        return;
+      }
+      this.#chunks.delete(name);
+      const { replica, to, snapshot } = transfer;
+      if (snapshot === undefined || this.#transfers.get(keyOf(replica, to)) !== transfer) continue;
+      this.#rate.take(pull.length, nowMs);
+      throttle.take(pull.length, nowMs);
+      void this.#sendChunk(transfer, snapshot, pull);
+    }
+  }
+
+  async #sendChunk(transfer: Transfer, snapshot: LogSnapshot, { file, position, length, checksum: has }: SnapshotPull): Promise<void> {
+    const { replica, to } = transfer;
+    try {
+      const { bytes, checksum } = await snapshot.read(file, position, length);
+      const envelope = envelopeOf(transfer);
+      this.#send(transfer, { type: 'chunk', ...envelope, file, position, length, checksum, bytes: has === checksum ? undefined : bytes });
+    } catch (error) {
+      if (this.#transfers.get(keyOf(replica, to)) !== transfer) return;
+      this.#options.log.warn('snapshot.read-failed', { group: formatGroupKey(replica.group), to, error: messageOf(error) });
+      this.#end(transfer, undefined);
+    }
+  }
+
+  #send(transfer: Transfer, message: SnapshotMessage): void {
+    const broker = transfer.replica.brokerOf(transfer.to);
+    if (broker !== undefined) this.#options.send(broker, message);
+  }
+
+  #end(transfer: Transfer, index: number | undefined): void {
+    const { replica, to, snapshot } = transfer;
+    const key = keyOf(replica, to);
+    snapshot?.release();
+    if (this.#transfers.get(key) === transfer) this.#transfers.delete(key);
+    replica.snapshotDone(to, index);
+    this.#startNext();
+  }
+}
+
+function keyOf(replica: RaftReplica, to: ReplicaId): string {
+  return `${replica.group}/${to}`;
+}
+
+function envelopeOf({ replica, to, id }: Transfer) {
+  return { group: replica.group, from: replica.replicaId, to, id };
+}
