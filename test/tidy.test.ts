@@ -352,8 +352,8 @@ describe('the house is in order', () => {
       ...['catalog-log', 'failure-log', 'open-queries', 'options', 'processing-log', 'push', 'upkeep'].map(
         (name) => `sql/cluster/${name}.ts`,
       ),
-      'sql/finite/query.ts',
-      'sql/finite/run/execution.ts',
+      'sql/pull/query.ts',
+      'sql/pull/run/execution.ts',
       'sql/functions/definition.ts',
       'sql/functions/standard/times/index.ts',
       'sql/functions/times/index.ts',

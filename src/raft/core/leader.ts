@@ -9,9 +9,9 @@ import { UNNUMBERED } from './lane.ts';
 import type { RaftLog } from './log.ts';
 import type { NextReady } from './next-ready.ts';
 import { Progress } from './progress.ts';
+import { hasLanesToMajority, type Rest, RestTimer } from './quiescence.ts';
 import { Quorum } from './quorum.ts';
 import { ReadRounds } from './read-index.ts';
-import { hasLanesToMajority, type Rest, RestTimer } from './rest.ts';
 import type { AppendResponse, Configuration, HeartbeatRequest, HeartbeatResponse, LogCheck, Proposal, RaftOptions } from './types.ts';
 
 /** The size limit for one read from segments for a follower. */

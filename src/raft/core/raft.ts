@@ -14,7 +14,7 @@ import { NextReady } from './next-ready.ts';
 import { PersistQueue } from './persistence.ts';
 import type { FollowerProgress } from './progress.ts';
 import { Pull } from './pull.ts';
-import type { Rest } from './rest.ts';
+import type { Rest } from './quiescence.ts';
 import { SoftStateTracker } from './soft-state.ts';
 import type { Configuration, HeartbeatRequest, LogCheck, Message, Proposal, RaftOptions, Ready, Role } from './types.ts';
 

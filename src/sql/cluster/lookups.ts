@@ -4,15 +4,15 @@ import { BoundedCache, byIdentity } from '../../base/cache.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Catalog, Owner } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
-import type { Lookup } from '../finite/lookup.ts';
-import type { FinitePlan } from '../finite/query.ts';
+import type { Lookup } from '../pull/lookup.ts';
+import type { FinitePlan } from '../pull/query.ts';
 import { declarerOf } from '../statements/namesakes.ts';
 import { shapeOf } from '../syntax/shape.ts';
 import { keyOf } from '../topology/keys.ts';
 import type { Call, Found } from './calls.ts';
 import type { CatalogLog } from './catalog-log.ts';
-import type { LastingQueries } from './lasting.ts';
 import type { OpenQueries } from './open-queries.ts';
+import type { LastingQueries } from './persistent.ts';
 import type { ClusterTopics } from './topics.ts';
 import type { SourceWarnings } from './warnings.ts';
 

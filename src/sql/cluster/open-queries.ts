@@ -2,7 +2,7 @@
 import { abortError, onAbort, throwIfAborted } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Owner } from '../catalog/catalog.ts';
-import type { Memory } from '../finite/data.ts';
+import type { Memory } from '../pull/data.ts';
 import type { Batch, Call, OpenQuery } from './calls.ts';
 import type { Site } from './options.ts';
 import { watchReach } from './rights.ts';

@@ -10,7 +10,7 @@ import { StreamsInstance } from '../../streams/runtime/instance.ts';
 import { instanceSettings } from '../../streams/runtime/settings.ts';
 import type { Failure } from '../../streams/task/policy.ts';
 import type { LastingQuery } from '../catalog/catalog.ts';
-import type { StoredTable } from '../finite/data.ts';
+import type { StoredTable } from '../pull/data.ts';
 import { buildTopology } from '../topology/build.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import { delaysOf, upstreamOf } from './chains.ts';

@@ -3,7 +3,7 @@ import { offsetsAt } from '../../admin/offsets-at.ts';
 import { copyOf } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Client, NormalizedOffsetSpec, OffsetRange } from '../../client/index.ts';
-import type { Batch, Extent } from '../finite/data.ts';
+import type { Batch, Extent } from '../pull/data.ts';
 
 /** What a scan fetches ahead from each broker. */
 export const SCAN_BYTES = 1 << 20;

@@ -6,8 +6,8 @@ import type { TaskStatus } from '../../base/streams-state.ts';
 import type { LastingQuery } from '../catalog/catalog.ts';
 import type { QueryStatus } from './calls.ts';
 import type { FailureLog } from './failure-log.ts';
-import { type LastingQueries, sumsOf } from './lasting.ts';
 import { type Site, workerIdOf } from './options.ts';
+import { type LastingQueries, sumsOf } from './persistent.ts';
 
 const QUERIES_AT_ONCE = 16;
 const MAX_ERRORS = 10;

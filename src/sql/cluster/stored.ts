@@ -5,7 +5,7 @@ import { AFTER_ALL, type Entry, type KeyRange } from '../../streams/state/disk.t
 import { type KeyFormat, splitWindowId, timeText, windowPrefix } from '../../streams/state/keys.ts';
 import type { Source } from '../catalog/source.ts';
 import { SORTED_APART } from '../expressions/code-points.ts';
-import type { Range, Span, StoredRow, StoredTable } from '../finite/data.ts';
+import type { Range, Span, StoredRow, StoredTable } from '../pull/data.ts';
 import { type QueryTopology, RESULT } from '../topology/build.ts';
 import type { Key } from '../topology/keys.ts';
 import { timeReaderOf } from '../topology/records.ts';

@@ -12,9 +12,9 @@ import type { Wakeup } from '../../streams/runtime/wakeup.ts';
 import { applicationIn } from '../catalog/names.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import type { FailureLog } from './failure-log.ts';
-import type { LastingQueries } from './lasting.ts';
 import type { LateLog } from './late-log.ts';
 import type { Site } from './options.ts';
+import type { LastingQueries } from './persistent.ts';
 
 interface Parts {
   readonly site: Site;

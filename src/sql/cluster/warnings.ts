@@ -7,9 +7,9 @@ import { isResult, type Source } from '../catalog/source.ts';
 import { NULL_GROUP_ADVICE } from '../topology/sink-keys.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import type { FailureLog } from './failure-log.ts';
-import type { LastingQueries } from './lasting.ts';
 import type { LateLog } from './late-log.ts';
 import type { Site } from './options.ts';
+import type { LastingQueries } from './persistent.ts';
 import { reachOf } from './rights.ts';
 
 interface Parts {

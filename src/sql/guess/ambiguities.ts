@@ -10,7 +10,7 @@ import { namesMicroseconds, READS_TIME_PARTS } from '../expressions/microseconds
 import { isPath, wasDocument } from '../expressions/standard/documents.ts';
 import { operatorOf } from '../expressions/standard/nodes.ts';
 import { isMixed } from '../expressions/standard/untyped.ts';
-import { hasParameter } from '../finite/plan/correlation.ts';
+import { hasParameter } from '../pull/plan/correlation.ts';
 import type { Expression, Query } from '../syntax/tree.ts';
 import { childrenOf, fromItemsOf, partsOf } from '../syntax/walk.ts';
 import { containsKind, heldTime, NULL, type SqlType } from '../types.ts';

@@ -8,8 +8,8 @@ import type { Statement, StatementOf } from '../syntax/tree.ts';
 import { typeText } from '../types.ts';
 import type { Change, Context } from './context.ts';
 import { alter, create } from './create.ts';
-import { startQuery } from './lasting.ts';
 import { commandIdOf, requireControl, sourceOfKind } from './lifecycle.ts';
+import { startQuery } from './persistent.ts';
 import { adviceToEnd, isRefusal, mayDescribe, queryNamed, unnamedRefusal } from './refusals.ts';
 import { placed } from './storage.ts';
 

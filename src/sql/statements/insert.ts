@@ -11,8 +11,8 @@ import { keyOf } from '../topology/keys.ts';
 import { openEncoder } from '../topology/records.ts';
 import { type Column, type Row, typeText, type Value } from '../types.ts';
 import { type Context, dialectOf, type NewRecord } from './context.ts';
-import { writableSource } from './lasting.ts';
 import { checkInsertTarget } from './namesakes.ts';
+import { writableSource } from './persistent.ts';
 import { requireOn } from './refusals.ts';
 
 /** `row` has all columns of the source. The default time is now. @throws RowError */

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { QueryCollector } from '../../../src/admin/flows/queries.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { collectorOn } from '../../streams/collector.ts';
-import { textOf } from '../finite/world.ts';
+import { textOf } from '../pull/world.ts';
 import { EARLIEST, rowsOf, type Workers, withWorkers } from './workers.ts';
 
 async function ordersIn(workers: Workers, cluster: TestCluster) {

@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import { collected, textOf, World } from '../finite/world.ts';
+import { collected, textOf, World } from '../pull/world.ts';
 import { table } from './run.ts';
 
 // These four tables have the answers of PostgreSQL 18, without trailing zeros. `!` is a counted failure, where PostgreSQL has an error.

@@ -1,6 +1,6 @@
 /** Statements on undeclared topics that ran when all SQL followed ksqlDB. The names are those that their columns had then. */
 import { expect, test } from 'vitest';
-import { World } from '../finite/world.ts';
+import { World } from '../pull/world.ts';
 
 async function worldOf(): Promise<World> {
   const world = await World.of(`

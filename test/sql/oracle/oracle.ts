@@ -2,7 +2,7 @@
 import pg from 'pg';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { SqlError } from '../../../src/sql/errors.ts';
-import { World } from '../finite/world.ts';
+import { World } from '../pull/world.ts';
 import { type Cell, differenceOf, ourCell, theirCell } from './answers.ts';
 import type { Case } from './cases.ts';
 

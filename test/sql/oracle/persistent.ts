@@ -1,8 +1,8 @@
 /** Runs a SELECT as a persistent query over the records of a {@link World}. */
 import { buildTopology } from '../../../src/sql/topology/build.ts';
 import { MemoryRun, type Written } from '../../../src/streams/memory-run.ts';
-import type { World } from '../finite/world.ts';
 import { caseOptions } from '../host.ts';
+import type { World } from '../pull/world.ts';
 
 /**
  * The query reads `orders` and writes `result`. It runs from its stored plan, and starts again from its stores after each partition.

@@ -1,7 +1,7 @@
 /** The clause and the keys of windows in a time zone. */
 import { expect, test } from 'vitest';
-import { World } from '../finite/world.ts';
 import { runPersistent } from '../oracle/persistent.ts';
+import { World } from '../pull/world.ts';
 import { type Input, json, outcome, results, SHOP } from './run.ts';
 
 const [START, END] = [Date.parse('2021-03-27T23:00Z'), Date.parse('2021-03-28T22:00Z')];

@@ -1,7 +1,7 @@
 /** FILTER, DISTINCT and ORDER BY around any aggregate. The arguments of a row end with the number that orders the rows. */
 import type { AggregateClauses } from '../../expressions/checked.ts';
 import { comparatorOf, equalityOf } from '../../expressions/compare.ts';
-import { tupleIdentityOf } from '../../finite/identities.ts';
+import { tupleIdentityOf } from '../../pull/identities.ts';
 import type { Row, SqlType, Value } from '../../types.ts';
 import type { AggregateBody } from '../definition.ts';
 import { Positions, replaceByLast } from './collections.ts';

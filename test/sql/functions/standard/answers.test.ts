@@ -4,7 +4,7 @@ import { standardTextOf } from '../../../../src/sql/expressions/text.ts';
 import { STANDARD_FUNCTIONS } from '../../../../src/sql/functions/standard/index.ts';
 import { INTEGER, NUMERIC, type Row, STRING } from '../../../../src/sql/types.ts';
 import { structuredValues } from '../../../../src/streams/state/values.ts';
-import { World } from '../../finite/world.ts';
+import { World } from '../../pull/world.ts';
 import { callOf } from '../calls.ts';
 import { ARROW, answerOf, ourAnswer, queryOf, ROWS, SECTIONS, STANDARD_DIALECT } from './cases.ts';
 

@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { FlotillaError } from '../../../../src/base/errors.ts';
 import type { Row } from '../../../../src/sql/types.ts';
-import type { World } from '../../finite/world.ts';
+import type { World } from '../../pull/world.ts';
 
 export const CASES_FILE = fileURLToPath(new URL('./cases.txt', import.meta.url));
 export const ARROW = ' → ';

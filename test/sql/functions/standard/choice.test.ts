@@ -8,9 +8,9 @@ import { defineFunction, sqlFunctionOf } from '../../../../src/sql/functions/own
 import { parseExpression } from '../../../../src/sql/syntax/parser.ts';
 import type { Call } from '../../../../src/sql/syntax/tree.ts';
 import { arrayOf, type DialectName, GUESSED_JSON, ISO_TIMESTAMP, NUMERIC, type SqlType, STRING } from '../../../../src/sql/types.ts';
-import { SHOP, textOf, World } from '../../finite/world.ts';
 import { caseOptions } from '../../host.ts';
 import { runPersistent } from '../../oracle/persistent.ts';
+import { SHOP, textOf, World } from '../../pull/world.ts';
 
 async function guessing(): Promise<World> {
   const world = new World();

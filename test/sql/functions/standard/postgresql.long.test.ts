@@ -1,7 +1,7 @@
 import type pg from 'pg';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { PostgresqlServer } from '../../../connectors/postgresql-server.ts';
-import { World } from '../../finite/world.ts';
+import { World } from '../../pull/world.ts';
 import { ARROW, answerOf, CASES_FILE, ourAnswer, queryOf, SECTIONS, STANDARD_DIALECT } from './cases.ts';
 
 const KINDS: Record<number, string> = { 701: 'DOUBLE', 1700: 'NUMERIC' };

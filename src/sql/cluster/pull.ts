@@ -3,13 +3,13 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { nextTurn } from '../../streams/runtime/wakeup.ts';
 import type { Catalog } from '../catalog/catalog.ts';
-import type { Data } from '../finite/data.ts';
-import type { FinitePlan, FiniteRun } from '../finite/query.ts';
+import type { Data } from '../pull/data.ts';
+import type { FinitePlan, FiniteRun } from '../pull/query.ts';
 import type { Query } from '../syntax/tree.ts';
 import { queriesIn } from '../syntax/walk.ts';
 import type { Batch } from './calls.ts';
-import type { LastingQueries } from './lasting.ts';
 import type { Prepared, Slot } from './open-queries.ts';
+import type { LastingQueries } from './persistent.ts';
 import type { ProcessingLog } from './processing-log.ts';
 import { watchReach } from './rights.ts';
 import { batchesOf, rangesOf, SCAN_BYTES } from './scans.ts';

@@ -1,7 +1,7 @@
 /** Gives each lasting query that is not paused an instance on this worker. The instances of all workers share its tasks. */
 import { byIdentity } from '../../base/cache.ts';
 import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
-import type { StoredTable } from '../finite/data.ts';
+import type { StoredTable } from '../pull/data.ts';
 import type { EngineMetrics, QueryStatus } from './calls.ts';
 import { Runner, type RunnerParts } from './runner.ts';
 

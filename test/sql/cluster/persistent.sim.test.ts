@@ -3,7 +3,7 @@ import { expect, it, vi } from 'vitest';
 import { CATALOG_TOPIC } from '../../../src/base/sql-state.ts';
 import type { Client } from '../../../src/client/index.ts';
 import { APPLICATION_PREFIX, applicationName } from '../../../src/sql/catalog/names.ts';
-import { LastingQueries } from '../../../src/sql/cluster/lasting.ts';
+import { LastingQueries } from '../../../src/sql/cluster/persistent.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { callOf, EARLIEST, sleep, withWorkers } from './workers.ts';
 

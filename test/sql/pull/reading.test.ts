@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_KEYS } from '../../../src/sql/finite/plan/reach.ts';
+import { MAX_KEYS } from '../../../src/sql/pull/plan/scan-bounds.ts';
 import { withWindow } from '../../../src/sql/topology/keys.ts';
 import { upTo } from '../../seeds.ts';
 import { SHOP, textOf, World } from './world.ts';

@@ -2,7 +2,7 @@
 import type { Runtime } from '../../expressions/checked.ts';
 import { fieldsOf } from '../../plan/fields.ts';
 import { nameText } from '../../syntax/names.ts';
-import { Reach } from './reach.ts';
+import { Reach } from './scan-bounds.ts';
 import { inputsOf, type JoinStep, type Plan, type ScanStep, type SetStep, type Step, type Subquery, type UnaryStep } from './steps.ts';
 
 const JOINS = { inner: 'Inner', left: 'Left', right: 'Right', outer: 'Full' };

@@ -4,7 +4,7 @@ import { SqlError } from '../errors.ts';
 import { TRUNCATED_TIME } from '../guess/ambiguities.ts';
 import type { Resolve } from '../plan/query.ts';
 import type { Context, NewRecord } from '../statements/context.ts';
-import { writableSource } from '../statements/lasting.ts';
+import { writableSource } from '../statements/persistent.ts';
 import { adviceToEnd, requireOn } from '../statements/refusals.ts';
 import { resolveQuery } from '../statements/resolve.ts';
 import type { Shape } from '../syntax/shape.ts';

@@ -4,7 +4,7 @@ import type { Windowed } from '../../../streams/state/keys.ts';
 import { firstColumnOf } from '../../catalog/source.ts';
 import type { Row, Value } from '../../types.ts';
 import type { Batch, Extent, StoredRow, StoredTable } from '../data.ts';
-import { Reach } from '../plan/reach.ts';
+import { Reach } from '../plan/scan-bounds.ts';
 import type { ScanStep } from '../plan/steps.ts';
 import { type Batches, costOf, drive, type Execution, type Operator, type Work } from './execution.ts';
 import { Fold } from './fold.ts';

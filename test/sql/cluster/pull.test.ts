@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { dataOf } from '../../../src/sql/cluster/finite.ts';
+import { dataOf } from '../../../src/sql/cluster/pull.ts';
 
 test('a scan of stored state starts the watch of its rights, and a get does not', async () => {
   const after = vi.fn(() => ({ cancel() {} }));
