@@ -1,6 +1,7 @@
 /** Lists, describes and resets streams applications, from what they keep in the cluster. */
 import { FlotillaError } from '../base/errors.ts';
 import { quoted } from '../base/format-value.ts';
+import type { Client, GroupMember, GroupOffset, TopicInfo } from '../client/index.ts';
 import {
   type InstanceReport,
   MANIFEST_KEY,
@@ -9,8 +10,7 @@ import {
   type StreamsDescription,
   type StreamsSummary,
   streamsNames,
-} from '../base/streams-state.ts';
-import type { Client, GroupMember, GroupOffset, TopicInfo } from '../client/index.ts';
+} from '../contracts/streams-state.ts';
 import { readStable } from './committed-records.ts';
 
 /** Each instance reports at least every 5 s and at most twice a second, so these many records have a report of each. */

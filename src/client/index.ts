@@ -1,6 +1,7 @@
 /** `@flotilla/client`: the SDK's public exports. */
 export type { LogFields } from '../base/environment.ts';
 export { type ErrorCode, FlotillaError } from '../base/errors.ts';
+export { type MissedTicks, SCHEDULE_HEADER, TICK_HEADER } from '../base/schedules.ts';
 export type {
   Component,
   ComponentFinding,
@@ -13,8 +14,7 @@ export type {
   Position,
   RecordPlace as FindingPlace,
   SeenMark,
-} from '../base/flows.ts';
-export { type MissedTicks, SCHEDULE_HEADER, TICK_HEADER } from '../base/schedules.ts';
+} from '../contracts/flows.ts';
 export { partitionForKey } from '../record/partitioner.ts';
 export type { BatchHeader, Compression, CompressionName, Record, RecordHeader } from '../record/types.ts';
 export type { SchemaType } from '../schema/types.ts';

@@ -2,7 +2,7 @@
  * The console's files. There is no build step: browsers load the sources as ES modules.
  *
  *   /console/                      src/console/index.html
- *   /console/src/FOLDER/PATH       a module, style sheet or image of src/console, src/browser or src/base, or of SQL's syntax
+ *   /console/src/FOLDER/PATH       a module, style sheet or image of src/console, src/browser, src/base, src/contracts or SQL's syntax
  *   /console/lib/NAME.js           a library; imports of it are rewritten to this path
  *   /api/client.js                 the browser SDK
  */
@@ -19,7 +19,7 @@ const LIBRARIES = [
   ...['autocomplete', 'commands', 'language', 'state', 'streamparser', 'view'].map((name) => `@codemirror/${name}`),
   ...['@lezer/common', '@lezer/highlight', '@marijn/find-cluster-break', 'crelt', 'style-mod', 'w3c-keyname'],
 ];
-const SOURCE = /^\/console\/src\/((?:(?:console|browser|base|sql\/syntax)(?:\/[a-z\d-]+)+|sql\/errors)\.(?:[jt]s|css|svg))$/;
+const SOURCE = /^\/console\/src\/((?:(?:console|browser|base|contracts|sql\/syntax)(?:\/[a-z\d-]+)+|sql\/errors)\.(?:[jt]s|css|svg))$/;
 
 const SCRIPT = 'text/javascript; charset=utf-8';
 const types: Readonly<Record<string, string>> = { css: 'text/css; charset=utf-8', svg: 'image/svg+xml', '/': 'text/html; charset=utf-8' };

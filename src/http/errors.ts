@@ -2,7 +2,7 @@
 import type { OutgoingHttpHeaders } from 'node:http';
 import { type ErrorCode, FlotillaError } from '../base/errors.ts';
 import { httpStatusOf } from '../base/http-status.ts';
-import { type SqlFailure, sqlFailure } from '../base/sql-http.ts';
+import { type SqlFailure, sqlFailure } from '../contracts/sql-http.ts';
 
 interface ErrorExtras {
   readonly headers?: OutgoingHttpHeaders;

@@ -6,7 +6,7 @@ import type { IncomingMessage, OutgoingHttpHeaders } from 'node:http';
 import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
 import { Writable } from 'node:stream';
-import { BY_LINE_HEADER } from '../base/sql-http.ts';
+import { BY_LINE_HEADER } from '../contracts/sql-http.ts';
 import { isEncrypted } from '../port/tls.ts';
 import type { HttpResponse } from './routes.ts';
 import { nodeHttp } from './server.ts';

@@ -1,10 +1,10 @@
 /** Routes everything that a listener serves besides its probes. Each part is loaded at its first request. */
 import type { IncomingMessage } from 'node:http';
-import { isConnectPath, serverInfo } from '../base/connect-http.ts';
 import type { Logger } from '../base/environment.ts';
 import type { FlotillaError } from '../base/errors.ts';
-import { isSqlPath } from '../base/sql-http.ts';
 import { failureOf } from '../broker/operations/failures.ts';
+import { isConnectPath, serverInfo } from '../contracts/connect-http.ts';
+import { isSqlPath } from '../contracts/sql-http.ts';
 import { isRegistryPath } from '../registry/paths.ts';
 import { confluentErrorBody, connectErrorBody, errorBody, errorHeaders, HttpError, sqlErrorBody, statusOf } from './errors.ts';
 import type { Exchange } from './exchange.ts';

@@ -1,9 +1,9 @@
 /** Passes ksqlDB's calls on to a worker, as `worker-proxy.ts` does Connect's. The worker has the deadlines, since a query may never end. */
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { CALLER_HEADER, WORKER_HEADER } from '../base/connect-http.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
-import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, SQL_STALL_MS, WARNINGS_TRAILER } from '../base/sql-http.ts';
+import { CALLER_HEADER, WORKER_HEADER } from '../contracts/connect-http.ts';
+import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, SQL_STALL_MS, WARNINGS_TRAILER } from '../contracts/sql-http.ts';
 import { crc32 } from '../platform/crc32.ts';
 import { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';

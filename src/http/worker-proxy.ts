@@ -7,11 +7,11 @@ import type { ClientRequest, IncomingHttpHeaders, IncomingMessage, OutgoingHttpH
 import type { Socket } from 'node:net';
 import { buffer } from 'node:stream/consumers';
 import { abortError } from '../base/abort.ts';
-import { CALLER_HEADER, CONNECT_CALL_MS, PASSIVE_HEADER, WORKER_HEADER } from '../base/connect-http.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import { pause } from '../base/pause.ts';
 import { liveWorkers } from '../broker/operations/cluster/workers.ts';
 import { within } from '../broker/time/deadline.ts';
+import { CALLER_HEADER, CONNECT_CALL_MS, PASSIVE_HEADER, WORKER_HEADER } from '../contracts/connect-http.ts';
 import { isEncrypted } from '../port/tls.ts';
 import { groupPrincipal, groupsOf } from '../security/groups.ts';
 import { HttpError } from './errors.ts';

@@ -1,6 +1,6 @@
 /** `flotilla/streams`: stateful stream processing inside your own service, exactly once. */
 export type { Period, WindowCalendar } from '../base/period.ts';
-export type { InputStatus, TaskStatus } from '../base/streams-state.ts';
+export type { InputStatus, TaskStatus } from '../contracts/streams-state.ts';
 export { defineStreams, type QueriedTables, type StreamsApplication } from './application.ts';
 export type {
   Aggregation,

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { PASSIVE_HEADER } from '../../src/base/connect-http.ts';
 import { connectCluster } from '../../src/cli/connect.ts';
+import { PASSIVE_HEADER } from '../../src/contracts/connect-http.ts';
 import { freePorts, TemporaryDirectory } from '../processes.ts';
 import { Running } from '../worker/processes.ts';
 import { flotilla } from './command-line.ts';

@@ -1,7 +1,7 @@
 import { defineSink, defineSource } from 'flotilla/connect';
 import type { TestConnectOptions } from 'flotilla/connect/testing';
 import { expect, it } from 'vitest';
-import { STATUS_TOPIC } from '../../src/base/connect-state.ts';
+import { STATUS_TOPIC } from '../../src/contracts/connect-state.ts';
 import { connectorsOf } from './findings.ts';
 import { SINK, start, TOLERANT } from './scene.ts';
 

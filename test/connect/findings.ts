@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import type { Access } from '../../src/admin/compacted-log.ts';
 import { ConnectorCollector } from '../../src/admin/flows/connectors.ts';
 import { silentLogger } from '../../src/base/environment.ts';
-import type { Component } from '../../src/base/flows.ts';
+import type { Component } from '../../src/contracts/flows.ts';
 import { nodeEnvironment } from '../../src/platform/environment.ts';
 
 const accesses = new WeakMap<TestCluster, Access>();

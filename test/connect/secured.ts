@@ -4,7 +4,6 @@ import { posix } from 'node:path';
 import { TestCluster } from 'flotilla/testing';
 import { expect, onTestFinished } from 'vitest';
 import { RIGHTS_MS } from '../../src/admin/rights.ts';
-import { CONFIGS_TOPIC } from '../../src/base/connect-state.ts';
 import { silentLogger } from '../../src/base/environment.ts';
 import { aclsOf } from '../../src/cli/access/acl-words.ts';
 import { Client } from '../../src/client/client.ts';
@@ -22,6 +21,7 @@ import {
 } from '../../src/connect/index.ts';
 import { inspectorOf } from '../../src/connect/task/inspector.ts';
 import { runJob } from '../../src/connect/task/run-job.ts';
+import { CONFIGS_TOPIC } from '../../src/contracts/connect-state.ts';
 import { nodeSystem } from '../../src/worker/system/system.ts';
 import { MockSystem } from './mock-system.ts';
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { OffsetRun, Tally } from '../../src/base/connect-losses.ts';
 import { withUpdate } from '../../src/connect/cluster/tallies.ts';
 import type { LossUpdate } from '../../src/connect/task/job.ts';
+import type { OffsetRun, Tally } from '../../src/contracts/connect-losses.ts';
 
 const last = { cause: 'Why.', remedy: 'What.', place: { source: 'where' }, atMs: 1 };
 const common = { kind: 'skipped', unit: 'record', scope: 's', last, warnings: [] } as const;

@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { EntityOf } from '../../src/base/sql-http.ts';
 import { aclsOf } from '../../src/cli/access/acl-words.ts';
 import { connect } from '../../src/client/connect.ts';
+import type { EntityOf } from '../../src/contracts/sql-http.ts';
 import { CLUSTER_SECRET, initialUsers } from '../broker/access/secured-broker.ts';
 import { startWebCluster } from '../http/web-cluster.ts';
 import { freePorts, TemporaryDirectory } from '../processes.ts';

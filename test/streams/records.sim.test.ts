@@ -1,8 +1,8 @@
 /** Records that a broker would refuse, and keys that are spelled in several ways, in a simulated cluster. */
 import { afterEach, expect, test } from 'vitest';
 import { readManifest } from '../../src/admin/streams.ts';
-import { MANIFEST_KEY, streamsNames } from '../../src/base/streams-state.ts';
 import { defineTopic, json, string, type TopicSpec } from '../../src/client/index.ts';
+import { MANIFEST_KEY, streamsNames } from '../../src/contracts/streams-state.ts';
 import { defineStreams, type Sources, type StreamsApplication } from '../../src/streams/index.ts';
 import { TestCluster } from '../../src/testing/index.ts';
 import { Instances } from './instances.ts';

@@ -1,4 +1,4 @@
-import type { Component } from '../../base/flows.ts';
+import type { Component } from '../../contracts/flows.ts';
 
 /** Looks at the components of one type. It may keep what it has read, so that a later call reads only what is new. */
 export interface Collector {

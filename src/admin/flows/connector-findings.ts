@@ -1,8 +1,9 @@
 /** Turns a connector's statuses and tallies into findings. A plugin's own texts may quote anything, so they are only details. */
-import type { LossKind, LossUnit, Tally } from '../../base/connect-losses.ts';
-import { type JobStatus, restartCommand, stateOf } from '../../base/connect-status.ts';
-import type { ComponentFinding, RecordPlace } from '../../base/flows.ts';
+
 import { many, shellArgument } from '../../base/format-value.ts';
+import type { LossKind, LossUnit, Tally } from '../../contracts/connect-losses.ts';
+import { type JobStatus, restartCommand, stateOf } from '../../contracts/connect-status.ts';
+import type { ComponentFinding, RecordPlace } from '../../contracts/flows.ts';
 
 /** A status of the REST API will do. The status topic has the other fields (src/connect/cluster/status-log.ts). */
 export interface Job extends JobStatus {

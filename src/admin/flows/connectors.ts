@@ -1,13 +1,13 @@
 /** The connectors, from the workers' topics. It needs the right to read those, but no worker. */
 
-import { MISSING_TOPICS, type Tally } from '../../base/connect-losses.ts';
-import { CONFIGS_TOPIC, type Run, runOf, STATUS_TOPIC, stateWithout, type Target } from '../../base/connect-state.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { Component } from '../../base/flows.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
-import { ownerIn } from '../../base/stored-owner.ts';
 import type { Client } from '../../client/index.ts';
+import { MISSING_TOPICS, type Tally } from '../../contracts/connect-losses.ts';
+import { CONFIGS_TOPIC, type Run, runOf, STATUS_TOPIC, stateWithout, type Target } from '../../contracts/connect-state.ts';
+import type { Component } from '../../contracts/flows.ts';
+import { ownerIn } from '../../contracts/stored-owner.ts';
 import type { Access } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
 import { type Caller, callerKey, Rights } from '../rights.ts';

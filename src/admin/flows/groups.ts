@@ -1,9 +1,9 @@
 /** Consumer groups, of the SDK and of Kafka's clients. One look serves the groups that belong to other components too. */
 
 import { FlotillaError } from '../../base/errors.ts';
-import type { Component, ComponentFinding, Position } from '../../base/flows.ts';
 import { many, shellArgument } from '../../base/format-value.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
+import type { Component, ComponentFinding, Position } from '../../contracts/flows.ts';
 import type { Access } from '../compacted-log.ts';
 import { type Measured, measure } from './progress.ts';
 import { ABANDONED_MS, type GroupProgress, MANY_REBALANCES, placeOf, stalledIn, sum } from './readers.ts';

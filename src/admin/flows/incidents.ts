@@ -1,7 +1,8 @@
 /** The findings that queries and streams applications share, because a query runs as an application. */
-import type { ComponentFinding } from '../../base/flows.ts';
+
 import { many } from '../../base/format-value.ts';
-import { type IncidentEntry, LOSS_KINDS, type LossKind, sumOfLosses, WAIT_REPORT_MS } from '../../base/incidents.ts';
+import type { ComponentFinding } from '../../contracts/flows.ts';
+import { type IncidentEntry, LOSS_KINDS, type LossKind, sumOfLosses, WAIT_REPORT_MS } from '../../contracts/incidents.ts';
 
 export type Advice = Readonly<Record<LossKind | 'wait', Pick<ComponentFinding, 'kind' | 'remedy'>>>;
 

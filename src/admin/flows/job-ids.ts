@@ -1,7 +1,8 @@
 /** The findings about duplicates that a queue may not recognise, because they are in another partition than their jobs. */
-import type { ComponentFinding } from '../../base/flows.ts';
+
 import { many } from '../../base/format-value.ts';
 import type { QueuePartition } from '../../client/index.ts';
+import type { ComponentFinding } from '../../contracts/flows.ts';
 import { sum } from './readers.ts';
 
 type Part = QueuePartition & { readonly topic: string };

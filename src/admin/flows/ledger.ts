@@ -9,8 +9,9 @@
  * `from`, `to` and `atMs` describe the last one. Only a queue's loss has `jobs`. The key of a deleted topic's loss ends with "deleted",
  * which keeps it apart from earlier losses that the reader has counted itself.
  */
-import type { ComponentFinding, ComponentId, GroupLoss, SeenMark } from '../../base/flows.ts';
+
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
+import type { ComponentFinding, ComponentId, GroupLoss, SeenMark } from '../../contracts/flows.ts';
 import { type Access, createCompactedTopic } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
 

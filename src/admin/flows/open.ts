@@ -1,7 +1,7 @@
 /** The survey of a broker, with all its collectors. */
 import { type Logger, silentLogger } from '../../base/environment.ts';
-import type { ComponentType } from '../../base/flows.ts';
 import type { Client } from '../../client/index.ts';
+import type { ComponentType } from '../../contracts/flows.ts';
 import type { Collector } from './collector.ts';
 import { ConnectorCollector } from './connectors.ts';
 import { QueryCollector } from './queries.ts';

@@ -1,8 +1,8 @@
 /** Whether the owners of connectors and queries still exist. */
 import { concurrently } from '../../base/concurrently.ts';
-import type { ComponentFinding } from '../../base/flows.ts';
 import { shellArgument } from '../../base/format-value.ts';
 import type { OwnerCheck } from '../../client/index.ts';
+import type { ComponentFinding } from '../../contracts/flows.ts';
 import type { Access } from '../compacted-log.ts';
 import { type Caller, callerKey, Rights } from '../rights.ts';
 

@@ -1,6 +1,6 @@
 /** Advises closing the placeholders that an upgrade has left open. */
-import { PLACEHOLDERS_KEY, STATUS_TOPIC } from '../../base/connect-state.ts';
-import type { FindingItem } from '../../base/flows.ts';
+import { PLACEHOLDERS_KEY, STATUS_TOPIC } from '../../contracts/connect-state.ts';
+import type { FindingItem } from '../../contracts/flows.ts';
 import type { Access } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
 import { Rights } from '../rights.ts';

@@ -1,8 +1,8 @@
 /** Where readers stand in their logs, and what waits for them. It takes a few calls to each broker, however many readers there are. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { NeededPosition } from '../../base/flows.ts';
 import { formatGroupName as keyOf } from '../../base/group-name.ts';
 import type { Survey, SurveyedLog, SurveyedPosition, WaitingRecord } from '../../client/index.ts';
+import type { NeededPosition } from '../../contracts/flows.ts';
 
 const LOOKUPS_PER_CALL = 2_000;
 const MAX_CALLS = 5;

@@ -1,7 +1,7 @@
-import type { Component, ComponentFinding } from '../../base/flows.ts';
 import { many } from '../../base/format-value.ts';
-import { byApplication, type FieldNote, type IncidentEntry, parseIncidentEntry } from '../../base/incidents.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
+import type { Component, ComponentFinding } from '../../contracts/flows.ts';
+import { byApplication, type FieldNote, type IncidentEntry, parseIncidentEntry } from '../../contracts/incidents.ts';
 import {
   CATALOG_TOPIC,
   currentErrors,
@@ -10,9 +10,9 @@ import {
   type QueryError,
   type QueryFailure,
   safeCauseOf,
-} from '../../base/sql-state.ts';
-import { ownerIn } from '../../base/stored-owner.ts';
-import { streamsNames } from '../../base/streams-state.ts';
+} from '../../contracts/sql-state.ts';
+import { ownerIn } from '../../contracts/stored-owner.ts';
+import { streamsNames } from '../../contracts/streams-state.ts';
 import type { Access } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
 import { type Caller, callerKey } from '../rights.ts';

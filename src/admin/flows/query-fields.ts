@@ -1,7 +1,8 @@
 /** The findings of a query whose guess of a topic's fields differs from the records. Only `detail` names a field. */
-import type { ComponentFinding } from '../../base/flows.ts';
+
 import { many } from '../../base/format-value.ts';
-import { type FieldNote, fieldListText, type IncidentEntry } from '../../base/incidents.ts';
+import type { ComponentFinding } from '../../contracts/flows.ts';
+import { type FieldNote, fieldListText, type IncidentEntry } from '../../contracts/incidents.ts';
 
 interface Query {
   readonly application: string;

@@ -1,7 +1,8 @@
 /** The findings about the limits of a queue's group. */
-import type { ComponentFinding } from '../../base/flows.ts';
+
 import { many, shellWord } from '../../base/format-value.ts';
 import type { QueueDescription } from '../../client/index.ts';
+import type { ComponentFinding } from '../../contracts/flows.ts';
 import { limitsText } from '../queues.ts';
 import { sum } from './readers.ts';
 

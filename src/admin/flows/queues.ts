@@ -1,8 +1,8 @@
 /** The groups of queues, and what is wrong with them. The partitions' leaders keep all counts and times, so one look is enough. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { Component, ComponentFinding, NeededPosition } from '../../base/flows.ts';
 import { many, shellWord } from '../../base/format-value.ts';
 import type { DeadLetterCause, QueueDescription, QueuePartition } from '../../client/index.ts';
+import type { Component, ComponentFinding, NeededPosition } from '../../contracts/flows.ts';
 import type { Access } from '../compacted-log.ts';
 import { describeQueues } from '../queues.ts';
 import type { Collector } from './collector.ts';

@@ -1,7 +1,8 @@
 /** The rules for whatever reads a topic: it is stalled, retention is about to overtake it, or retention has done so. */
-import type { Component, ComponentFinding, ComponentType, Position } from '../../base/flows.ts';
+
 import { many, percent } from '../../base/format-value.ts';
 import type { GroupActivity, GroupSummary } from '../../client/index.ts';
+import type { Component, ComponentFinding, ComponentType, Position } from '../../contracts/flows.ts';
 import type { StoredLoss } from './ledger.ts';
 import type { Progress } from './progress.ts';
 

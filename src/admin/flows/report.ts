@@ -1,7 +1,8 @@
 /** Adds the findings about components to a cluster's health, with one entry for each kind. */
-import { COMPONENT_TYPES, type ComponentType, type FindingItem } from '../../base/flows.ts';
+
 import { printable } from '../../base/format-value.ts';
 import type { ClusterHealth, HealthFinding, Severity } from '../../client/index.ts';
+import { COMPONENT_TYPES, type ComponentType, type FindingItem } from '../../contracts/flows.ts';
 
 /** How long a report should wait for the findings. */
 export const LOOK_MS = 10_000;

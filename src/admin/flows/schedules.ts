@@ -1,7 +1,8 @@
 /** What is wrong with schedules. Those of one topic are one component, which has the topic's name, because there may be thousands. */
-import type { Component, ComponentFinding } from '../../base/flows.ts';
+
 import { many } from '../../base/format-value.ts';
 import type { ScheduledTopic } from '../../client/index.ts';
+import type { Component, ComponentFinding } from '../../contracts/flows.ts';
 import type { Access } from '../compacted-log.ts';
 import type { Collector } from './collector.ts';
 

@@ -1,12 +1,12 @@
 /** Streams applications. They write their own topics, so all that is read here is checked and bounded. */
 import { concurrently } from '../../base/concurrently.ts';
-import type { Component, ComponentFinding, Position } from '../../base/flows.ts';
 import { many, shellArgument } from '../../base/format-value.ts';
 import { isTopicName } from '../../base/group-name.ts';
-import { type Incident, type IncidentEntry, parseIncidentEntry } from '../../base/incidents.ts';
 import { isWorkersOwn } from '../../base/internal-topics.ts';
-import { type InstanceReport, MANIFEST_KEY, type Manifest, streamsNames } from '../../base/streams-state.ts';
 import type { GroupOffset, TopicInfo } from '../../client/index.ts';
+import type { Component, ComponentFinding, Position } from '../../contracts/flows.ts';
+import { type Incident, type IncidentEntry, parseIncidentEntry } from '../../contracts/incidents.ts';
+import { type InstanceReport, MANIFEST_KEY, type Manifest, streamsNames } from '../../contracts/streams-state.ts';
 import type { Access } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
 import { offsetsAt } from '../offsets-at.ts';

@@ -1,5 +1,8 @@
 /** Joins what the collectors see into one graph. A part that fails or is slow keeps its last result, and becomes a finding itself. */
 import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
+import { isWorkersOwn } from '../../base/internal-topics.ts';
+import type { SurveyedLog } from '../../client/index.ts';
 import {
   COMPONENT_TYPES,
   type Component,
@@ -11,10 +14,7 @@ import {
   type GroupLoss,
   type SeenMark,
   type TopicReaders,
-} from '../../base/flows.ts';
-import { quoted } from '../../base/format-value.ts';
-import { isWorkersOwn } from '../../base/internal-topics.ts';
-import type { SurveyedLog } from '../../client/index.ts';
+} from '../../contracts/flows.ts';
 import type { Access } from '../compacted-log.ts';
 import type { Collector } from './collector.ts';
 import { belongsTo, groupComponent, type MeasuredGroups, measureGroups } from './groups.ts';

@@ -1,5 +1,5 @@
 /** Tells a connector that is moving from one that no worker keeps. No status says how long a task has waited, so it takes two looks. */
-import type { Component, ComponentFinding } from '../../base/flows.ts';
+import type { Component, ComponentFinding } from '../../contracts/flows.ts';
 
 const PATIENCE_MS = 60_000;
 /** A worker that keeps losing its session runs a task for a moment now and then. */

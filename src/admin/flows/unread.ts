@@ -1,8 +1,9 @@
 /** What a topic's readers would lose if it were deleted now. */
-import type { GroupLoss, Position } from '../../base/flows.ts';
+
 import { formatGroupName } from '../../base/group-name.ts';
-import { streamsNames } from '../../base/streams-state.ts';
 import type { SurveyedLog } from '../../client/index.ts';
+import type { GroupLoss, Position } from '../../contracts/flows.ts';
+import { streamsNames } from '../../contracts/streams-state.ts';
 import type { Access } from '../compacted-log.ts';
 import { offsetsAt } from '../offsets-at.ts';
 import { describeQueues } from '../queues.ts';

@@ -1,5 +1,5 @@
 /** The findings about components, as samples. */
-import { COMPONENT_TYPES, type FindingItem } from '../../base/flows.ts';
+import { COMPONENT_TYPES, type FindingItem } from '../../contracts/flows.ts';
 
 /** The number of findings that get a series of their own, the worst first. The rest are only counted. */
 export const MAX_FINDINGS = 200;

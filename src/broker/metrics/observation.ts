@@ -1,7 +1,7 @@
 /** A snapshot of the state that a broker's metrics are computed from. The other modules only keep counters, and this module reads them. */
 
-import type { FindingItem } from '../../base/flows.ts';
 import type { TopicId } from '../../base/ids.ts';
+import type { FindingItem } from '../../contracts/flows.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import type { WriteAheadLog } from '../../storage/types.ts';
 import type { CertificateInUse } from '../access/certificate.ts';

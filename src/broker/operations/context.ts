@@ -1,7 +1,7 @@
 /** The state that all operations of a broker share. */
 
 import type { Environment, Logger } from '../../base/environment.ts';
-import type { FindingItem } from '../../base/flows.ts';
+import type { FindingItem } from '../../contracts/flows.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';

@@ -1,5 +1,5 @@
 /** DescribeFlows and MarkFindingSeen of the Admin service. */
-import type { ComponentType, FindingItem } from '../../base/flows.ts';
+import type { ComponentType, FindingItem } from '../../contracts/flows.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';

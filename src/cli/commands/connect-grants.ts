@@ -1,6 +1,7 @@
 /** `flotilla connect grants` and `set-owner`. */
-import type { GrantBasis, GrantList } from '../../base/connect-grants.ts';
+
 import { printable } from '../../base/format-value.ts';
+import type { GrantBasis, GrantList } from '../../contracts/connect-grants.ts';
 import { type ApiOptions, ConnectApi, pathOf } from '../connectors/api.ts';
 import { showOutcome, type WaitOptions } from '../connectors/outcome.ts';
 import { table } from '../output/table.ts';

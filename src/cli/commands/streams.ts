@@ -2,7 +2,7 @@
 import { describeStreams, listStreams, resetStreams } from '../../admin/streams.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
-import type { Manifest, ManifestStep, StreamsDescription } from '../../base/streams-state.ts';
+import type { Manifest, ManifestStep, StreamsDescription } from '../../contracts/streams-state.ts';
 import { confirm } from '../connectors/confirm.ts';
 import { Failure } from '../failures.ts';
 import { table } from '../output/table.ts';

@@ -1,8 +1,9 @@
 /** Calls Connect's REST API at the bootstrap brokers, which pass it on to a worker, or at the worker of `--url`. */
-import { PASSIVE_HEADER } from '../../base/connect-http.ts';
+
 import type { ErrorCode } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
 import { isObject, parseExact } from '../../base/json/exact.ts';
+import { PASSIVE_HEADER } from '../../contracts/connect-http.ts';
 import { AdvisedError, Failure } from '../failures.ts';
 import type { Session } from '../session.ts';
 import { wholeText } from './http.ts';

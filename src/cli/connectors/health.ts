@@ -3,12 +3,12 @@
  * then gets those about connectors from there, and whoever may only describe all connectors asks a worker.
  */
 import { allUnknown, type HealthReport, LOOK_MS, unknownItem, withFindings } from '../../admin/flows/report.ts';
-import { CONFIGS_TOPIC } from '../../base/connect-state.ts';
-import { jobsOf } from '../../base/connect-status.ts';
 import { silentLogger } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { findingsIn } from '../../base/flows.ts';
 import type { AccessCheck, Client, ClusterHealth, FindingItem } from '../../client/index.ts';
+import { CONFIGS_TOPIC } from '../../contracts/connect-state.ts';
+import { jobsOf } from '../../contracts/connect-status.ts';
+import { findingsIn } from '../../contracts/flows.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
 import type { Session } from '../session.ts';
 

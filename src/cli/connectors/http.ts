@@ -2,9 +2,9 @@
 import { request as plainRequest, type RequestOptions } from 'node:http';
 import { request as secureRequest } from 'node:https';
 import { abortError } from '../../base/abort.ts';
-import { CONNECT_CALL_MS } from '../../base/connect-http.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import type { TlsOptions } from '../../client/index.ts';
+import { CONNECT_CALL_MS } from '../../contracts/connect-http.ts';
 import { AdvisedError } from '../failures.ts';
 
 export interface Request {

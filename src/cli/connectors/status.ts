@@ -1,4 +1,6 @@
 /** A connector's status as the commands show it. */
+
+import { printable } from '../../base/format-value.ts';
 import {
   type ConnectorStatus,
   countsOf,
@@ -9,10 +11,9 @@ import {
   stateOf,
   warningsOf,
   worstState,
-} from '../../base/connect-status.ts';
-import { printable } from '../../base/format-value.ts';
+} from '../../contracts/connect-status.ts';
 
-export * from '../../base/connect-status.ts';
+export * from '../../contracts/connect-status.ts';
 
 /** The form of `--json`. Counts are sums over the tasks, and are null until a task reports them. */
 export function summaryOf(status: ConnectorStatus) {

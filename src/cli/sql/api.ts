@@ -15,7 +15,7 @@ import {
   type SqlCatalog,
   type SqlFailure,
   TOMBSTONES_PROPERTY,
-} from '../../base/sql-http.ts';
+} from '../../contracts/sql-http.ts';
 import type { Place } from '../../sql/errors.ts';
 import { type Answer, wholeText } from '../connectors/http.ts';
 import type { Servers } from '../connectors/servers.ts';

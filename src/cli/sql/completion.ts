@@ -1,6 +1,6 @@
 /** Finds what Tab may complete: keywords, functions, sources, topics, and the columns of the sources that the statement names. */
 import { printable } from '../../base/format-value.ts';
-import type { SqlCatalog } from '../../base/sql-http.ts';
+import type { SqlCatalog } from '../../contracts/sql-http.ts';
 import { KEYWORDS, RESERVED_WORDS, type Token, tokensOf } from '../../sql/syntax/lexer.ts';
 import { nameText } from '../../sql/syntax/names.ts';
 import { SQL_FORMATS } from '../arguments/sql-values.ts';

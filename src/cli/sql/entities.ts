@@ -11,7 +11,7 @@ import {
   type SourceDescription,
   type SourceInfo,
   shownTypeOf,
-} from '../../base/sql-http.ts';
+} from '../../contracts/sql-http.ts';
 import { printableJson } from '../io.ts';
 import type { Display } from './display.ts';
 import { printerOf } from './printers.ts';

@@ -1,6 +1,6 @@
 /** Draws a push query on a table in place: one line for each key, within the terminal's height. */
 import { type JsonNode, JsonNumber, printJson } from '../../base/json/tree.ts';
-import type { QueryHeader } from '../../base/sql-http.ts';
+import type { QueryHeader } from '../../contracts/sql-http.ts';
 import { count, integerText } from '../output/format.ts';
 import type { Row } from './api.ts';
 import type { Display } from './display.ts';

@@ -3,7 +3,7 @@
 import { spreadsheetCell } from '../../base/csv-cells.ts';
 import { printable } from '../../base/format-value.ts';
 import { type JsonNode, JsonNumber, printJson } from '../../base/json/tree.ts';
-import type { QueryHeader } from '../../base/sql-http.ts';
+import type { QueryHeader } from '../../contracts/sql-http.ts';
 import { printableJson } from '../io.ts';
 import { PRINT_HEADER, type Row } from './api.ts';
 import type { Display } from './display.ts';

@@ -1,7 +1,7 @@
 /** Shows a running query: its rows, that it waits, and how many rows have failed. */
 import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
-import type { QueryHeader, QuerySummary, QueryWarning } from '../../base/sql-http.ts';
+import type { QueryHeader, QuerySummary, QueryWarning } from '../../contracts/sql-http.ts';
 import { count } from '../output/format.ts';
 import type { QueryEvent } from './api.ts';
 import type { Display } from './display.ts';

@@ -9,7 +9,7 @@ import {
   type Flows,
   findingsIn,
   type SeenMark,
-} from '../../base/flows.ts';
+} from '../../contracts/flows.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import {

@@ -2,13 +2,13 @@
 
 import type { Access } from '../../admin/compacted-log.ts';
 import { ownerNamed, type Right, Rights, refuseHandover } from '../../admin/rights.ts';
-import type { GrantList } from '../../base/connect-grants.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
 import { RELEASE } from '../../base/release.ts';
 import { HIDDEN } from '../../base/secret.ts';
 import type { AclOperation } from '../../client/index.ts';
+import type { GrantList } from '../../contracts/connect-grants.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
 import { claimProblems } from '../config/claims.ts';
 import { nameProblem } from '../config/common.ts';

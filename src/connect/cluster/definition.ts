@@ -1,10 +1,10 @@
 /** A connector as the topic of configurations stores it: the key is its name, and the value is a `Definition` as JSON. */
 import type { Caller } from '../../admin/rights.ts';
-import type { Run } from '../../base/connect-state.ts';
+import type { Run } from '../../contracts/connect-state.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
 import type { StoredUses } from '../grants/use.ts';
 
-export { type Run, runOf } from '../../base/connect-state.ts';
+export { type Run, runOf } from '../../contracts/connect-state.ts';
 
 export type { Caller };
 

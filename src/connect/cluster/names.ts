@@ -1,7 +1,7 @@
 /** What the workers keep in the cluster. These names are part of the stored format. */
 
-export { CONFIGS_TOPIC, STATUS_TOPIC } from '../../base/connect-state.ts';
 export { WORKERS_GROUP } from '../../base/internal-topics.ts';
+export { CONFIGS_TOPIC, STATUS_TOPIC } from '../../contracts/connect-state.ts';
 
 /** It holds the sources' offsets (`source-offsets.ts`). */
 export const OFFSETS_TOPIC = '__flotilla_connect_offsets';

@@ -3,7 +3,7 @@
 import type { Access } from '../../admin/compacted-log.ts';
 import { onAbort } from '../../base/abort.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
-import { ownerIn } from '../../base/stored-owner.ts';
+import { ownerIn } from '../../contracts/stored-owner.ts';
 import { safeCauseOf } from '../api/safe-cause.ts';
 import type { RawConfig } from '../api/settings.ts';
 import type { Grants } from '../grants/grants.ts';

@@ -2,16 +2,16 @@
  * What the workers say about their jobs. A key is the JSON `["connector", NAME]`, `["task", NAME, NUMBER]` or `["topic", NAME, TOPIC]`.
  * The value of the first two is a `Status` as JSON. The third only says that the connector has used the topic.
  * `["warnings", NAME, NUMBER or null]` has a job's `KeptWarnings`. Unlike a status, they stay when the job leaves its worker.
- * The keys `["losses", NAME, …]` stay until the connector is deleted. src/base/connect-losses.ts has their format.
+ * The keys `["losses", NAME, …]` stay until the connector is deleted. src/contracts/connect-losses.ts has their format.
  *
  * A worker that has lost a job may still write a late status. The job's holder then sees that the log differs, and writes its own again.
  */
 
 import { type Access, CompactedLog } from '../../admin/compacted-log.ts';
-import type { Tally } from '../../base/connect-losses.ts';
-import { statusKey } from '../../base/connect-state.ts';
 import { pause } from '../../base/pause.ts';
 import type { Producer } from '../../client/index.ts';
+import type { Tally } from '../../contracts/connect-losses.ts';
+import { statusKey } from '../../contracts/connect-state.ts';
 import type { LossUpdate, Report, WarningsById } from '../task/job.ts';
 import { within } from '../task/waits.ts';
 import type { Run } from './definition.ts';

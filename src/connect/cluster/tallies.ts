@@ -1,5 +1,5 @@
 /** Adds a job's losses to a tally. The same update may come twice, or from two workers, and counts once. */
-import type { OffsetRun, Tally } from '../../base/connect-losses.ts';
+import type { OffsetRun, Tally } from '../../contracts/connect-losses.ts';
 import type { LossUpdate } from '../task/job.ts';
 
 /** Beyond this number, the oldest runs are joined. */

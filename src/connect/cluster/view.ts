@@ -1,5 +1,5 @@
 /** A connector as a caller sees it: its definition without secrets, and the statuses that belong to it. */
-import { type State, stateWithout } from '../../base/connect-state.ts';
+import { type State, stateWithout } from '../../contracts/connect-state.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
 import { masked } from '../config/secrets.ts';
 import { type Definition, runOf } from './definition.ts';

@@ -2,10 +2,10 @@
 
 import { type Caller, RIGHTS_MS, Rights } from '../../admin/rights.ts';
 import { abortable, abortError } from '../../base/abort.ts';
-import type { GrantList, ListedUse } from '../../base/connect-grants.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
-import { ownerIn } from '../../base/stored-owner.ts';
+import type { GrantList, ListedUse } from '../../contracts/connect-grants.ts';
+import { ownerIn } from '../../contracts/stored-owner.ts';
 import { isOutage } from '../api/errors.ts';
 import type { RawConfig } from '../api/settings.ts';
 import type { Definition } from '../cluster/definition.ts';

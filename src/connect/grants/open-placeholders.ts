@@ -1,7 +1,8 @@
 /** Whether placeholders and cloud identities need no grant. It is stored, so that all workers and the health report agree. */
-import { CONFIGS_TOPIC, PLACEHOLDERS_KEY } from '../../base/connect-state.ts';
+
 import { FlotillaError } from '../../base/errors.ts';
 import type { Client } from '../../client/index.ts';
+import { CONFIGS_TOPIC, PLACEHOLDERS_KEY } from '../../contracts/connect-state.ts';
 import type { StatusLog } from '../cluster/status-log.ts';
 
 export function hasOpenPlaceholders(statuses: StatusLog): boolean {

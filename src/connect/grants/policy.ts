@@ -1,10 +1,10 @@
 /** Decides whether an owner may use a secret, a path or a cloud identity. It asks each question once, so use it only for a moment. */
 import type { Access } from '../../admin/compacted-log.ts';
 import { type Caller, callerKey, Rights } from '../../admin/rights.ts';
-import type { GrantBasis } from '../../base/connect-grants.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
 import type { Acl } from '../../client/index.ts';
+import type { GrantBasis } from '../../contracts/connect-grants.ts';
 import type { RawConfig } from '../api/settings.ts';
 import type { ConfigLog } from '../cluster/config-log.ts';
 import type { StatusLog } from '../cluster/status-log.ts';

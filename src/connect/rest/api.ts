@@ -1,6 +1,7 @@
 /** Kafka Connect's REST API, as a function from a request to its answer. The listener has already identified the caller. */
-import { CONNECT_CALL_MS, serverInfo } from '../../base/connect-http.ts';
+
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
+import { CONNECT_CALL_MS, serverInfo } from '../../contracts/connect-http.ts';
 import type { Problem } from '../api/settings.ts';
 import { type Call, MAX_CONFIG_BYTES } from '../cluster/connectors.ts';
 import { within } from '../task/waits.ts';

@@ -1,6 +1,6 @@
 /** The boundary between a worker and the code of a connector. Everything that crosses it is plain data, so it may be a thread's. */
-import type { LastLoss, LossKind, LossUnit, OffsetRun } from '../../base/connect-losses.ts';
-import type { RecordPlace } from '../../base/flows.ts';
+import type { LastLoss, LossKind, LossUnit, OffsetRun } from '../../contracts/connect-losses.ts';
+import type { RecordPlace } from '../../contracts/flows.ts';
 import type { RawConfig } from '../api/settings.ts';
 import type { Caller } from '../cluster/definition.ts';
 import type { Permit } from '../grants/use.ts';

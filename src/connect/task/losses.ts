@@ -1,7 +1,8 @@
 /** Checks the losses that a plugin reports, and makes them fit to store. */
-import type { LastLoss } from '../../base/connect-losses.ts';
+
 import type { Environment } from '../../base/environment.ts';
 import { randomUuid } from '../../base/ids.ts';
+import type { LastLoss } from '../../contracts/connect-losses.ts';
 import { ConnectorError } from '../api/errors.ts';
 import type { Loss } from '../api/loss.ts';
 import { fingerprintOf } from '../config/fingerprint.ts';

@@ -1,6 +1,6 @@
 /** Counts a job's work, and reports it. */
 import type { Environment, Timer } from '../../base/environment.ts';
-import type { RecordPlace } from '../../base/flows.ts';
+import type { RecordPlace } from '../../contracts/flows.ts';
 import type { Supervisor, WarningsById } from './job.ts';
 import { LossWriter } from './loss-writer.ts';
 import { StallWatch } from './stall.ts';

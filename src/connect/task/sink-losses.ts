@@ -1,6 +1,6 @@
 /** The records that a sink has left out since its last flush. They are counted by their offsets, so a retry adds nothing. */
 import { abortable } from '../../base/abort.ts';
-import type { LossKind, OffsetRun } from '../../base/connect-losses.ts';
+import type { LossKind, OffsetRun } from '../../contracts/connect-losses.ts';
 import type { Position } from '../api/destination.ts';
 import { type Attempt, jobContextOf } from './attempt.ts';
 import { described, type LossText } from './losses.ts';

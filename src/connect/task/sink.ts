@@ -1,9 +1,9 @@
 /** A sink's task. It is a member of the connector's consumer group, and acknowledges a record once the sink has written it. */
 import { abortable, onAbort, throwIfAborted } from '../../base/abort.ts';
 import { must } from '../../base/assert.ts';
-import { MISSING_TOPICS } from '../../base/connect-losses.ts';
 import { pause } from '../../base/pause.ts';
 import type { ReceivedBatch, ReceivedRecord, Record as StoredRecord, Subscription } from '../../client/index.ts';
+import { MISSING_TOPICS } from '../../contracts/connect-losses.ts';
 import type { SinkContext, SinkDefinition } from '../api/connector.ts';
 import { ConnectorError, isOutage, OutageError } from '../api/errors.ts';
 import type { SinkRecord } from '../api/record.ts';

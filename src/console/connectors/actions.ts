@@ -1,7 +1,7 @@
 /** Pausing, resuming, stopping, restarting and deleting a connector. */
 import { Fragment, h } from 'preact';
 import { useState } from 'preact/hooks';
-import { type ConnectorStatus, jobsOf } from '../../base/connect-status.ts';
+import { type ConnectorStatus, jobsOf } from '../../contracts/connect-status.ts';
 import { navigate } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { ActionDialog } from '../parts/action.ts';

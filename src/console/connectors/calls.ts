@@ -1,5 +1,5 @@
 /** Connect's REST API, which the broker passes on to a worker with the user's login. */
-import { PASSIVE_HEADER } from '../../base/connect-http.ts';
+import { PASSIVE_HEADER } from '../../contracts/connect-http.ts';
 import { ApiError, api, path } from '../frame/api.ts';
 import { type Loading, useLoad } from '../frame/load.ts';
 import { session } from '../frame/session.ts';

@@ -1,6 +1,6 @@
 /** The page for one connector: its troubles, its rate and lag over time, and its tasks, configuration, offsets and dead letters. */
 import { h } from 'preact';
-import { type ConnectorStatus, countsOf, type JobStatus, jobsOf, stateOf, warningsOf, worstState } from '../../base/connect-status.ts';
+import { type ConnectorStatus, countsOf, type JobStatus, jobsOf, stateOf, warningsOf, worstState } from '../../contracts/connect-status.ts';
 import { href } from '../frame/address.ts';
 import { path } from '../frame/api.ts';
 import { useGet } from '../frame/load.ts';

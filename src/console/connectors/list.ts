@@ -1,6 +1,6 @@
 /** All connectors, or the choice of a plugin for a new one. */
 import { h } from 'preact';
-import { type ConnectorStatus, jobsOf, worstState } from '../../base/connect-status.ts';
+import { type ConnectorStatus, jobsOf, worstState } from '../../contracts/connect-status.ts';
 import { href, navigate, useAddress } from '../frame/address.ts';
 import { usePolled } from '../frame/poll.ts';
 import { Button, Page } from '../parts/layout.ts';

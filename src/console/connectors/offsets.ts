@@ -1,8 +1,8 @@
 /** A connector's offsets. They stay text, because `JSON.parse` rounds large numbers. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ConnectorStatus } from '../../base/connect-status.ts';
 import { indented, jsonProblem, membersOf, partsOf } from '../../base/json/text.ts';
+import type { ConnectorStatus } from '../../contracts/connect-status.ts';
 import { api, path, request } from '../frame/api.ts';
 import { usePolled } from '../frame/poll.ts';
 import { ActionDialog } from '../parts/action.ts';

@@ -1,6 +1,6 @@
 /** How the list and a connector's page show states and counts. */
 import { h } from 'preact';
-import { type Counts, countsOf, type JobStatus, type ShownState } from '../../base/connect-status.ts';
+import { type Counts, countsOf, type JobStatus, type ShownState } from '../../contracts/connect-status.ts';
 import { count, duration, plural, rate } from '../parts/format.ts';
 import { Badge, type Tone } from '../parts/layout.ts';
 import { Empty } from '../parts/states.ts';

@@ -1,5 +1,5 @@
 /** What the pages call a component, and where its own page is. */
-import type { ComponentId, ComponentType } from '../../base/flows.ts';
+import type { ComponentId, ComponentType } from '../../contracts/flows.ts';
 import { href } from '../frame/address.ts';
 import { nodeId } from './graph.ts';
 

@@ -1,6 +1,6 @@
 /** One finding about a component, and marking it as seen. */
 import { h } from 'preact';
-import type { RecordPlace } from '../../base/flows.ts';
+import type { RecordPlace } from '../../contracts/flows.ts';
 import type { FindingItem, SeenMark } from '../../http/api/admin/flow-shapes.ts';
 import { href } from '../frame/address.ts';
 import { api } from '../frame/api.ts';

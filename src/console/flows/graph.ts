@@ -1,5 +1,5 @@
 /** The graph of components and topics, and the parts of it that a page shows. */
-import type { Component } from '../../base/flows.ts';
+import type { Component } from '../../contracts/flows.ts';
 
 export interface FlowNode {
   /** `TYPE:NAME`, where the type is that of a component or `topic`. */

@@ -1,7 +1,7 @@
 /** A node of the graph: its box, and the card that describes it while it has the focus. */
 import { h } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import type { Component } from '../../base/flows.ts';
+import type { Component } from '../../contracts/flows.ts';
 import type { FlowGraph } from '../../http/api/admin/flow-shapes.ts';
 import { href, hrefWith } from '../frame/address.ts';
 import { compact, count, plural, rate } from '../parts/format.ts';

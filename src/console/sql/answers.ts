@@ -8,7 +8,7 @@ import {
   type SourceDescription,
   type SourceInfo,
   shownTypeOf,
-} from '../../base/sql-http.ts';
+} from '../../contracts/sql-http.ts';
 import { href } from '../frame/address.ts';
 import { plural, time } from '../parts/format.ts';
 import { Facts } from '../parts/layout.ts';

@@ -1,5 +1,5 @@
 /** ksqlDB's HTTP API, which the broker passes on to a worker with the user's login. */
-import type { Entity, KsqlRequest, QueryRequest, SqlCatalog } from '../../base/sql-http.ts';
+import type { Entity, KsqlRequest, QueryRequest, SqlCatalog } from '../../contracts/sql-http.ts';
 import { ApiError, api, request } from '../frame/api.ts';
 
 /** `flotilla dev` starts its worker for this call. */

@@ -1,5 +1,5 @@
 /** What may stand at the cursor. It reads tokens, because half a statement does not parse. */
-import type { CatalogColumn, SqlCatalog } from '../../base/sql-http.ts';
+import type { CatalogColumn, SqlCatalog } from '../../contracts/sql-http.ts';
 import { KEYWORDS, RESERVED_WORDS, scan, type Token } from '../../sql/syntax/lexer.ts';
 import { nameText } from '../../sql/syntax/names.ts';
 import { parseType } from '../../sql/syntax/parser.ts';

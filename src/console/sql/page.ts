@@ -1,7 +1,7 @@
 /** The SQL page. Its query goes on while another of its tabs is shown, and ends when the page is left. */
 import { h } from 'preact';
 import { useEffect, useMemo } from 'preact/hooks';
-import type { SqlCatalog } from '../../base/sql-http.ts';
+import type { SqlCatalog } from '../../contracts/sql-http.ts';
 import { lacksWorker } from '../connectors/calls.ts';
 import { Flows } from '../flows/page.ts';
 import { reload } from '../frame/load.ts';

@@ -1,6 +1,6 @@
 /** The list of lasting queries, and pausing, resuming and terminating one. */
 import { h } from 'preact';
-import type { QueryState, SqlCatalog } from '../../base/sql-http.ts';
+import type { QueryState, SqlCatalog } from '../../contracts/sql-http.ts';
 import { nameText } from '../../sql/syntax/names.ts';
 import { componentHref } from '../flows/components.ts';
 import { href } from '../frame/address.ts';

@@ -1,6 +1,6 @@
 /** The rows of one query that the page keeps. Values stay JSON text, so numbers keep their digits. */
 import { membersOf, partsOf } from '../../base/json/text.ts';
-import type { QueryHeader } from '../../base/sql-http.ts';
+import type { QueryHeader } from '../../contracts/sql-http.ts';
 
 export const MAX_ROWS = 10_000;
 export const MAX_CHARS = 20_000_000;

@@ -6,7 +6,7 @@ import {
   type QuerySummary,
   type SqlFailure,
   TOMBSTONES_PROPERTY,
-} from '../../base/sql-http.ts';
+} from '../../contracts/sql-http.ts';
 import { type Place, SqlError } from '../../sql/errors.ts';
 import { parseStatement } from '../../sql/syntax/parser.ts';
 import type { Statement } from '../../sql/syntax/tree.ts';

@@ -1,7 +1,7 @@
 /** The list of streams, tables and topics beside the editor. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { SqlCatalog } from '../../base/sql-http.ts';
+import type { SqlCatalog } from '../../contracts/sql-http.ts';
 import { count } from '../parts/format.ts';
 import { Button } from '../parts/layout.ts';
 

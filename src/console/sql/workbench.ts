@@ -1,7 +1,7 @@
 /** The editor's tab: the editor with its buttons, the outcomes below it, and the streams, tables and topics beside it. */
 import { type ComponentChildren, h } from 'preact';
 import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
-import type { SqlCatalog } from '../../base/sql-http.ts';
+import type { SqlCatalog } from '../../contracts/sql-http.ts';
 import { setParameters, useAddress } from '../frame/address.ts';
 import { useStore } from '../frame/store.ts';
 import { CheckField } from '../parts/fields.ts';

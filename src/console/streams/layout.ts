@@ -1,5 +1,5 @@
 /** Arranges the steps of a topology in rows, with each below those that feed it. */
-import type { Manifest, ManifestStep } from '../../base/streams-state.ts';
+import type { Manifest, ManifestStep } from '../../contracts/streams-state.ts';
 
 export interface Box {
   readonly step: ManifestStep;

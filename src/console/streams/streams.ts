@@ -1,7 +1,7 @@
 /** The list of streams applications, and the page of one. */
 import { h } from 'preact';
 import { isWorkersOwn } from '../../base/internal-topics.ts';
-import type { InstanceReport, StreamsDescription, StreamsSummary } from '../../base/streams-state.ts';
+import type { InstanceReport, StreamsDescription, StreamsSummary } from '../../contracts/streams-state.ts';
 import { href } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { usePolled } from '../frame/poll.ts';

@@ -1,6 +1,6 @@
 /** Draws a topology. Each topic that is read shows the rate and the lag of its tasks. */
 import { h } from 'preact';
-import type { StreamsDescription } from '../../base/streams-state.ts';
+import type { StreamsDescription } from '../../contracts/streams-state.ts';
 import { compact, rate } from '../parts/format.ts';
 import { type Box, boxesOf } from './layout.ts';
 

@@ -1,6 +1,6 @@
 /** What the engine's callers pass in, and what they get back. */
-import type { QueryTask, QueryWarning } from '../../base/sql-http.ts';
-import type { QueryError } from '../../base/sql-state.ts';
+import type { QueryTask, QueryWarning } from '../../contracts/sql-http.ts';
+import type { QueryError } from '../../contracts/sql-state.ts';
 import type { Owner } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import type { Change, TopicFacts } from '../statements/context.ts';

@@ -3,11 +3,11 @@
 import { unless } from '../../admin/streams.ts';
 import { abortable, throwIfAborted } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { IncidentEntry } from '../../base/incidents.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
 import { principalOf } from '../../base/principal-text.ts';
-import type { QueryOwner } from '../../base/sql-http.ts';
-import { INCIDENTS_TOPIC } from '../../base/sql-state.ts';
+import type { IncidentEntry } from '../../contracts/incidents.ts';
+import type { QueryOwner } from '../../contracts/sql-http.ts';
+import { INCIDENTS_TOPIC } from '../../contracts/sql-state.ts';
 import type { QueryRequest, QueryResponse } from '../../streams/query/wire.ts';
 import { Wakeup } from '../../streams/runtime/wakeup.ts';
 import type { LastingQuery } from '../catalog/catalog.ts';

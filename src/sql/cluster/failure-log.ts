@@ -1,7 +1,7 @@
-/** What the workers say about lasting queries that have failed. `base/sql-state.ts` has its format. */
+/** What the workers say about lasting queries that have failed. `contracts/sql-state.ts` has its format. */
 import { messageOf } from '../../base/errors.ts';
-import { currentErrors, FAILURES_TOPIC, type QueryFailure } from '../../base/sql-state.ts';
 import type { Producer } from '../../client/index.ts';
+import { currentErrors, FAILURES_TOPIC, type QueryFailure } from '../../contracts/sql-state.ts';
 import { incidentOf } from '../../streams/task/losses.ts';
 import type { LastingQuery } from '../catalog/catalog.ts';
 import { LateLog } from './late-log.ts';

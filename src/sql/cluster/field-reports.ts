@@ -1,5 +1,5 @@
 /** Stores what a persistent query has learned about its guessed topics, for its findings. */
-import { type IncidentEntry, incidentKey } from '../../base/incidents.ts';
+import { type IncidentEntry, incidentKey } from '../../contracts/incidents.ts';
 import type { LastingQuery } from '../catalog/catalog.ts';
 import { FieldNotes } from '../guess/notes.ts';
 import type { Site } from './options.ts';

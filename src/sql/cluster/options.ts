@@ -1,7 +1,7 @@
 /** What SQL needs from its worker, and the limits that the worker may set. */
 import type { Access } from '../../admin/compacted-log.ts';
 import type { Disk } from '../../base/environment.ts';
-import { INCIDENTS_TOPIC, PROCESSING_LOG_STREAM, PROCESSING_LOG_TOPIC } from '../../base/sql-state.ts';
+import { INCIDENTS_TOPIC, PROCESSING_LOG_STREAM, PROCESSING_LOG_TOPIC } from '../../contracts/sql-state.ts';
 import { IncidentLog } from '../../streams/runtime/incident-log.ts';
 import type { StreamsPlatform } from '../../streams/runtime/instance.ts';
 import type { Functions, Host } from '../functions/definition.ts';

@@ -1,6 +1,6 @@
 /** Tells a worker whether it must load SQL. It imports no part of the language. */
 import type { Access } from '../../admin/compacted-log.ts';
-import { CATALOG_TOPIC } from '../../base/sql-state.ts';
+import { CATALOG_TOPIC } from '../../contracts/sql-state.ts';
 import { applicationIn } from '../catalog/names.ts';
 import { LateLog } from './late-log.ts';
 

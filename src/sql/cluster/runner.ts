@@ -4,7 +4,7 @@ import { Rights } from '../../admin/rights.ts';
 import { abortable } from '../../base/abort.ts';
 import { exponentialMs, withJitter } from '../../base/backoff.ts';
 import { pause } from '../../base/pause.ts';
-import { STATE_PATH } from '../../base/sql-http.ts';
+import { STATE_PATH } from '../../contracts/sql-http.ts';
 import { together } from '../../streams/runtime/follower.ts';
 import { StreamsInstance } from '../../streams/runtime/instance.ts';
 import { instanceSettings } from '../../streams/runtime/settings.ts';

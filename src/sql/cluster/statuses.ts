@@ -1,8 +1,8 @@
 /** The status of lasting queries over all workers, from what their instances and runners have reported. */
 import { membersOf, reportsOf, unless } from '../../admin/streams.ts';
 import { concurrently } from '../../base/concurrently.ts';
-import type { QueryTask } from '../../base/sql-http.ts';
-import type { TaskStatus } from '../../base/streams-state.ts';
+import type { QueryTask } from '../../contracts/sql-http.ts';
+import type { TaskStatus } from '../../contracts/streams-state.ts';
 import type { LastingQuery } from '../catalog/catalog.ts';
 import type { QueryStatus } from './calls.ts';
 import type { FailureLog } from './failure-log.ts';

@@ -1,5 +1,5 @@
 /** What a caller sees of the catalog. A statement's literals and comments may hold a secret, and an error may quote a record. */
-import { safeCauseOf } from '../../base/sql-state.ts';
+import { safeCauseOf } from '../../contracts/sql-state.ts';
 import { Catalog, type Entry, edits, type LastingQuery, type Owner } from '../catalog/catalog.ts';
 import { isResult, type Source } from '../catalog/source.ts';
 import { declarerOf } from '../statements/namesakes.ts';

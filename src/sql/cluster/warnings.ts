@@ -1,7 +1,7 @@
 /** Says why the rows of a source may be old or incomplete. It names no query upstream, because its reader may have no right to see that. */
 import { many } from '../../base/format-value.ts';
-import { byApplication, type IncidentEntry, sumOfLosses } from '../../base/incidents.ts';
-import type { QueryWarning } from '../../base/sql-http.ts';
+import { byApplication, type IncidentEntry, sumOfLosses } from '../../contracts/incidents.ts';
+import type { QueryWarning } from '../../contracts/sql-http.ts';
 import type { LastingQuery } from '../catalog/catalog.ts';
 import { isResult, type Source } from '../catalog/source.ts';
 import { NULL_GROUP_ADVICE } from '../topology/sink-keys.ts';

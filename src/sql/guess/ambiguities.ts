@@ -2,7 +2,7 @@
  * Records do not say which types a database would have given their fields. This finds the expressions whose answers depend on that, or on
  * something that a value has lost, and says how to write them clearly. It changes no plan.
  */
-import type { QueryWarning } from '../../base/sql-http.ts';
+import type { QueryWarning } from '../../contracts/sql-http.ts';
 import type { Place } from '../errors.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { parseIsoTime } from '../expressions/iso-times.ts';

@@ -1,7 +1,7 @@
 /** What a running query has learned about the fields of its guessed topics. */
 
-import { type FieldNote, fieldListText } from '../../base/incidents.ts';
-import type { QueryWarning } from '../../base/sql-http.ts';
+import { type FieldNote, fieldListText } from '../../contracts/incidents.ts';
+import type { QueryWarning } from '../../contracts/sql-http.ts';
 import type { Source } from '../catalog/source.ts';
 import type { FieldListener } from '../formats/layout.ts';
 import type { Column, DialectName } from '../types.ts';

@@ -1,4 +1,4 @@
-import type { QueryWarning } from '../../base/sql-http.ts';
+import type { QueryWarning } from '../../contracts/sql-http.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { TRUNCATED_TIME } from '../guess/ambiguities.ts';

@@ -1,6 +1,6 @@
 /** ksqlDB's HTTP API, as a function from a request to its answer. The listener has already identified the caller. */
 import { FlotillaError } from '../../base/errors.ts';
-import { sqlFailure } from '../../base/sql-http.ts';
+import { sqlFailure } from '../../contracts/sql-http.ts';
 import { decoded } from './bodies.ts';
 import type { Asked, RestAnswer, RestParts, RestRequest } from './call.ts';
 import { catalog } from './catalog.ts';

@@ -1,7 +1,7 @@
 /** Reads the bodies of requests. No message quotes a value, because any value may be a secret. */
 import { quoted } from '../../base/format-value.ts';
 import { type JsonNode, JsonNumber, type JsonObject, parseTree, TooDeep } from '../../base/json/tree.ts';
-import { DETAILS_PROPERTY, TOMBSTONES_PROPERTY } from '../../base/sql-http.ts';
+import { DETAILS_PROPERTY, TOMBSTONES_PROPERTY } from '../../contracts/sql-http.ts';
 import type { Place } from '../errors.ts';
 import { MAX_JSON_DEPTH } from '../formats/json-text.ts';
 import { Session } from '../statements/session.ts';

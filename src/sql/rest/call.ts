@@ -2,8 +2,8 @@
 import { abortError, onAbort, throwIfAborted } from '../../base/abort.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { type Entities, KSQL_TYPE, SQL_CALL_MS } from '../../base/sql-http.ts';
 import type { Client } from '../../client/index.ts';
+import { type Entities, KSQL_TYPE, SQL_CALL_MS } from '../../contracts/sql-http.ts';
 import type { Owner } from '../catalog/catalog.ts';
 import type { Call, SqlEngine } from '../cluster/engine.ts';
 import type { Session } from '../statements/session.ts';

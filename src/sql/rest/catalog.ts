@@ -1,5 +1,5 @@
 /** `/ksql/catalog`: what an editor needs for completion and for a graph, in one call. */
-import type { SqlCatalog } from '../../base/sql-http.ts';
+import type { SqlCatalog } from '../../contracts/sql-http.ts';
 import type { Call, SqlEngine } from '../cluster/engine.ts';
 import { reachOf } from '../cluster/rights.ts';
 import { meaningsOf } from '../functions/definition.ts';

@@ -1,6 +1,6 @@
 /** Turns an open query into the chunks of an answer. It reads a batch only when the client has room for it. */
 import type { Environment } from '../../base/environment.ts';
-import type { SqlFailure } from '../../base/sql-http.ts';
+import type { SqlFailure } from '../../contracts/sql-http.ts';
 import type { OpenQuery } from '../cluster/engine.ts';
 import type { Form } from './forms.ts';
 

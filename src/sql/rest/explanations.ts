@@ -1,6 +1,6 @@
 /** EXPLAIN, of a query's id or of a statement. */
 
-import type { QueryDescription } from '../../base/sql-http.ts';
+import type { QueryDescription } from '../../contracts/sql-http.ts';
 import type { SourceColumn } from '../catalog/source.ts';
 import type { PushListing } from '../cluster/engine.ts';
 import { SqlError } from '../errors.ts';

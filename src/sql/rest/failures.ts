@@ -2,7 +2,7 @@
 import { abortError } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { httpStatusOf } from '../../base/http-status.ts';
-import { type SqlFailure, sqlFailure } from '../../base/sql-http.ts';
+import { type SqlFailure, sqlFailure } from '../../contracts/sql-http.ts';
 import { explained, type Place, RowError, SqlError } from '../errors.ts';
 import { type Asked, jsonAnswer, type RestAnswer } from './call.ts';
 import { withoutSecrets } from './secrets.ts';

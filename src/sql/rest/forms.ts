@@ -2,7 +2,7 @@
 
 import { toBase64 } from '../../base/base64.ts';
 import { byIdentity } from '../../base/cache.ts';
-import type { QueryHeader, QuerySummary, SqlFailure } from '../../base/sql-http.ts';
+import type { QueryHeader, QuerySummary, SqlFailure } from '../../contracts/sql-http.ts';
 import type { Call, QueryFacts } from '../cluster/engine.ts';
 import { timestampText } from '../expressions/times.ts';
 import { clientTypeOf, withSchemaTypes } from '../formats/carriers.ts';

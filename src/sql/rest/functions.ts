@@ -1,6 +1,6 @@
 /** DESCRIBE FUNCTION. */
 import { RELEASE } from '../../base/release.ts';
-import type { FunctionKind, FunctionVariant } from '../../base/sql-http.ts';
+import type { FunctionKind, FunctionVariant } from '../../contracts/sql-http.ts';
 import { functionNamed } from '../expressions/overloads.ts';
 import { type Pattern, signatureOf } from '../expressions/signatures.ts';
 import { meaningsOf, type SqlFunction } from '../functions/definition.ts';

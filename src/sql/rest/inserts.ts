@@ -1,7 +1,7 @@
 /** `/inserts-stream`: writes rows as they arrive, and acknowledges them in their order. The first row that fails ends the stream. */
 import { onAbort } from '../../base/abort.ts';
 import type { JsonObject } from '../../base/json/tree.ts';
-import { DELIMITED_TYPE, type InsertAck } from '../../base/sql-http.ts';
+import { DELIMITED_TYPE, type InsertAck } from '../../contracts/sql-http.ts';
 import type { Source } from '../catalog/source.ts';
 import type { OpenInsert } from '../cluster/engine.ts';
 import { RowError, suggestion } from '../errors.ts';

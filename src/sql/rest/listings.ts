@@ -3,7 +3,7 @@
 import { Rights } from '../../admin/rights.ts';
 import { unless } from '../../admin/streams.ts';
 import { concurrently } from '../../base/concurrently.ts';
-import type { QueryInfo, TopicInfo } from '../../base/sql-http.ts';
+import type { QueryInfo, TopicInfo } from '../../contracts/sql-http.ts';
 import type { PushListing } from '../cluster/engine.ts';
 import { SETTINGS } from '../statements/settings.ts';
 import type { StatementOf } from '../syntax/tree.ts';

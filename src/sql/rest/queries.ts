@@ -2,7 +2,7 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
-import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, sqlFailure, WARNINGS_TRAILER } from '../../base/sql-http.ts';
+import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, sqlFailure, WARNINGS_TRAILER } from '../../contracts/sql-http.ts';
 import type { Call, Found, OpenQuery, QueryFacts } from '../cluster/engine.ts';
 import { SqlError } from '../errors.ts';
 import { decoded, objectIn, type Script, scriptIn, textIn } from './bodies.ts';

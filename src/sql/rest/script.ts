@@ -2,7 +2,7 @@
 import { throwIfAborted } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
-import type { SqlFailure } from '../../base/sql-http.ts';
+import type { SqlFailure } from '../../contracts/sql-http.ts';
 import { SqlError } from '../errors.ts';
 import type { Statement, StatementOf } from '../syntax/tree.ts';
 import { assertSchema, assertTopic } from './assertions.ts';

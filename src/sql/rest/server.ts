@@ -1,7 +1,7 @@
 /** The calls about the workers themselves. */
 import { FlotillaError } from '../../base/errors.ts';
 import { RELEASE } from '../../base/release.ts';
-import type { ServerInfo } from '../../base/sql-http.ts';
+import type { ServerInfo } from '../../contracts/sql-http.ts';
 import { withSetting } from '../statements/settings.ts';
 import { isFlag } from './bodies.ts';
 import { type Asked, callInTime, inTime, jsonAnswer, type RestAnswer } from './call.ts';

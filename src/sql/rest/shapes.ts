@@ -1,6 +1,6 @@
 /** Types, sources and queries, as ksqlDB's answers show them. */
 
-import type { Field, QueryInfo, QueryState, SourceInfo, TypeSchema } from '../../base/sql-http.ts';
+import type { Field, QueryInfo, QueryState, SourceInfo, TypeSchema } from '../../contracts/sql-http.ts';
 import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
 import type { Source, SourceColumn } from '../catalog/source.ts';
 import type { Call, QueryStatus, SqlEngine } from '../cluster/engine.ts';

@@ -1,5 +1,5 @@
 /** DESCRIBE of streams, tables and topics. */
-import type { SourceDescription } from '../../base/sql-http.ts';
+import type { SourceDescription } from '../../contracts/sql-http.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
 import type { Context } from '../statements/context.ts';
 import { undeclared } from '../statements/resolve.ts';

@@ -1,7 +1,7 @@
 /** `/status`. A command is done when `/ksql` answers, and none is kept. So its status is whether the catalog shows its effect now. */
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
-import type { CommandStatus } from '../../base/sql-http.ts';
+import type { CommandStatus } from '../../contracts/sql-http.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { isResult, type Source } from '../catalog/source.ts';
 import { commandIdOf } from '../statements/lifecycle.ts';

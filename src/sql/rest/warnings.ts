@@ -1,6 +1,6 @@
 /** The warnings of one answer. ksqlDB's clients take any further item for a row or an error, but ignore a further member of an item. */
 import { many } from '../../base/format-value.ts';
-import type { QueryWarning } from '../../base/sql-http.ts';
+import type { QueryWarning } from '../../contracts/sql-http.ts';
 import type { QueryFacts } from '../cluster/engine.ts';
 
 const MAX_CAUSE_CHARS = 300;

@@ -1,6 +1,6 @@
 /** CREATE … AS SELECT and INSERT INTO … SELECT. */
 
-import type { QueryWarning } from '../../base/sql-http.ts';
+import type { QueryWarning } from '../../contracts/sql-http.ts';
 import { edits } from '../catalog/catalog.ts';
 import { columnsIn, layoutOf, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';

@@ -1,7 +1,7 @@
 /** Finds what the names in FROM stand for: a stream, a table, or else a topic. Planning is synchronous, so this comes first. */
 
 import { isTopicName } from '../../base/group-name.ts';
-import type { QueryWarning } from '../../base/sql-http.ts';
+import type { QueryWarning } from '../../contracts/sql-http.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import type { Checked, Dialect } from '../expressions/checked.ts';

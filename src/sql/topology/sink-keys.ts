@@ -1,5 +1,5 @@
 /** What a plan says about the keys of its results. */
-import type { LossReason } from '../../base/incidents.ts';
+import type { LossReason } from '../../contracts/incidents.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
 import type { OrderedSink } from '../../streams/topology/node.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';

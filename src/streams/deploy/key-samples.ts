@@ -2,8 +2,8 @@
 import { committedFrom } from '../../admin/committed-records.ts';
 import { copyOf } from '../../base/bytes.ts';
 import { concurrently } from '../../base/concurrently.ts';
-import type { Manifest, PartitionerName } from '../../base/streams-state.ts';
 import type { Client, ClientLogger } from '../../client/index.ts';
+import type { Manifest, PartitionerName } from '../../contracts/streams-state.ts';
 import { FORMAT } from '../topology/manifest.ts';
 import type { Topology } from '../topology/node.ts';
 import { explains, type PlacedKey, partitionerOf } from '../topology/partitioners.ts';

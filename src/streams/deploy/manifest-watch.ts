@@ -1,7 +1,7 @@
 import { readManifest } from '../../admin/streams.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { streamsNames } from '../../base/streams-state.ts';
 import type { Client } from '../../client/index.ts';
+import { streamsNames } from '../../contracts/streams-state.ts';
 import { StalePlanError } from '../topology/stale-plan.ts';
 
 /** Tells whether a manifest is still the newest. */

@@ -1,6 +1,7 @@
 /** The topics that an application creates for itself. */
-import { type Manifest, streamsNames } from '../../base/streams-state.ts';
+
 import type { Client, TopicInfo, TopicSpec } from '../../client/index.ts';
+import { type Manifest, streamsNames } from '../../contracts/streams-state.ts';
 import type { Plan } from '../topology/plan.ts';
 import { invalid } from '../topology/quantities.ts';
 

@@ -7,8 +7,8 @@
 import { readManifest } from '../../admin/streams.ts';
 import { concurrently } from '../../base/concurrently.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { MANIFEST_KEY, type Manifest, streamsNames } from '../../base/streams-state.ts';
 import type { Client, TopicInfo, Transaction } from '../../client/index.ts';
+import { MANIFEST_KEY, type Manifest, streamsNames } from '../../contracts/streams-state.ts';
 import type { Position } from '../runtime/committer.ts';
 import type { Plan } from '../topology/plan.ts';
 

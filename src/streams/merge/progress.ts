@@ -7,7 +7,7 @@
  */
 import { onAbort, throwIfAborted } from '../../base/abort.ts';
 import { pause } from '../../base/pause.ts';
-import { streamsNames } from '../../base/streams-state.ts';
+import { streamsNames } from '../../contracts/streams-state.ts';
 import type { Context } from '../runtime/context.ts';
 import { BEHIND_POLL_MS, PartitionReader } from '../runtime/reader.ts';
 import { Wakeup } from '../runtime/wakeup.ts';

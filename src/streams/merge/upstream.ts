@@ -4,8 +4,8 @@ import { throwIfAborted } from '../../base/abort.ts';
 import type { Scheduler } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
-import { parseManifest, streamsNames } from '../../base/streams-state.ts';
 import type { Client } from '../../client/index.ts';
+import { parseManifest, streamsNames } from '../../contracts/streams-state.ts';
 
 /** Returns the applications that write a topic, and those that write theirs, each after those that it reads from. */
 export type WritersOf = (topic: string) => readonly string[];

@@ -1,7 +1,7 @@
 /** The typed queries of an application's tables. They read committed state, from whichever instance has it. */
 import { FlotillaError } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
-import type { Partitioning } from '../../base/streams-state.ts';
+import type { Partitioning } from '../../contracts/streams-state.ts';
 import type { GlobalFlow, TableFlow } from '../dsl/graph.ts';
 import type { queried } from '../dsl/types.ts';
 import { rowCodec } from '../operators/table.ts';

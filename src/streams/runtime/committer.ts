@@ -5,10 +5,10 @@
  * takeover never waits for a timeout. The offsets belong to the group with the application's name, which has no members.
  */
 import { abortable } from '../../base/abort.ts';
-import { incidentKey, incidentText, type Losses, sumOfLosses } from '../../base/incidents.ts';
-import { streamsNames } from '../../base/streams-state.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
 import type { Producer, RecordMetadata, Transaction } from '../../client/index.ts';
+import { incidentKey, incidentText, type Losses, sumOfLosses } from '../../contracts/incidents.ts';
+import { streamsNames } from '../../contracts/streams-state.ts';
 import type { KeyCheck } from '../deploy/key-check.ts';
 import type { Outputs, PackedOutput } from '../task/outputs.ts';
 import { deadLetterTopicsOf } from '../task/policy.ts';

@@ -1,10 +1,10 @@
-/** Reads and writes the topic of `base/incidents.ts`. An application without incidents never creates it. */
+/** Reads and writes the topic of `contracts/incidents.ts`. An application without incidents never creates it. */
 import { LatestValues } from '../../admin/latest-values.ts';
 import { abortError } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { type IncidentEntry, incidentText, type Losses, parseIncidentEntry } from '../../base/incidents.ts';
 import { pause } from '../../base/pause.ts';
 import type { Client, TopicInfo } from '../../client/index.ts';
+import { type IncidentEntry, incidentText, type Losses, parseIncidentEntry } from '../../contracts/incidents.ts';
 
 /** Only closed segments are compacted, and health reads the whole topic at its first call. */
 const CONFIGS = { 'cleanup.policy': 'compact', 'segment.bytes': String(1 << 20) };

@@ -1,7 +1,8 @@
 /** Writes the status of an instance's tasks to the cluster, for the command line and the console. */
-import { incidentKey } from '../../base/incidents.ts';
+
 import { pause } from '../../base/pause.ts';
-import { type InstanceReport, streamsNames } from '../../base/streams-state.ts';
+import { incidentKey } from '../../contracts/incidents.ts';
+import { type InstanceReport, streamsNames } from '../../contracts/streams-state.ts';
 import type { Member } from './member.ts';
 
 const REPORT_MS = 5_000;

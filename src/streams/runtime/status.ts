@@ -1,5 +1,5 @@
 /** What an instance reports about its tasks. */
-import type { TaskStatus } from '../../base/streams-state.ts';
+import type { TaskStatus } from '../../contracts/streams-state.ts';
 import type { TaskCounts } from '../task/task.ts';
 import type { Role } from './roles.ts';
 

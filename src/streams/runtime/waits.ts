@@ -1,6 +1,7 @@
 /** Tells health why a task's offsets stand still, if that is on purpose. Health takes any other standstill for a stall. */
-import { type IncidentEntry, incidentKey, WAIT_REPORT_MS, type Wait } from '../../base/incidents.ts';
+
 import { pause } from '../../base/pause.ts';
+import { type IncidentEntry, incidentKey, WAIT_REPORT_MS, type Wait } from '../../contracts/incidents.ts';
 import type { Member } from './member.ts';
 import type { Role } from './roles.ts';
 

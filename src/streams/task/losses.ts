@@ -1,7 +1,7 @@
 /** Describes the records that a task has not processed, and the error that has stopped it. */
 import { FlotillaError, messageOf } from '../../base/errors.ts';
-import type { Position } from '../../base/flows.ts';
-import { type Incident, type Losses, type LossKind, MAX_INCIDENT_CHARS, parseLossReason } from '../../base/incidents.ts';
+import type { Position } from '../../contracts/flows.ts';
+import { type Incident, type Losses, type LossKind, MAX_INCIDENT_CHARS, parseLossReason } from '../../contracts/incidents.ts';
 import { type FailurePlace, QueryFailedError, StepFailedError } from './policy.ts';
 
 interface Noted {

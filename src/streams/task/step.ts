@@ -1,7 +1,7 @@
 /** A node's place in one task: its operator, its store, and the steps after it. */
 import { must } from '../../base/assert.ts';
 import type { Environment } from '../../base/environment.ts';
-import { streamsNames } from '../../base/streams-state.ts';
+import { streamsNames } from '../../contracts/streams-state.ts';
 import { WATERMARK_HEADER_BYTES } from '../merge/watermark-header.ts';
 import type { Store } from '../state/store.ts';
 import { ValueGuard } from '../state/value-guard.ts';

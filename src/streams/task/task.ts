@@ -7,9 +7,9 @@
 
 import { must } from '../../base/assert.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { Losses } from '../../base/incidents.ts';
 import { Slabs } from '../../base/packed-records.ts';
 import type { ClientLogger } from '../../client/index.ts';
+import type { Losses } from '../../contracts/incidents.ts';
 import { type Cache, type Committed, Store, type StoreChange } from '../state/store.ts';
 import type { Item } from '../topology/item.ts';
 import type { Calls, Node, Output, SourceRecord } from '../topology/node.ts';

@@ -1,5 +1,5 @@
 /** Describes a plan as a manifest, and finds the edits that would lose state. */
-import type { Manifest, ManifestStep } from '../../base/streams-state.ts';
+import type { Manifest, ManifestStep } from '../../contracts/streams-state.ts';
 import { topicMirror } from './node.ts';
 import type { Plan } from './plan.ts';
 

@@ -1,7 +1,7 @@
 /** The ways in which producers choose a key's partition. State lies where one of them puts its key. */
 import { crc32 } from '../../base/crc32.ts';
-import type { PartitionerName } from '../../base/streams-state.ts';
 import { partitionForKey } from '../../client/index.ts';
+import type { PartitionerName } from '../../contracts/streams-state.ts';
 
 /** Where the partitioner is unknown, the application's own records go by murmur2. */
 export function partitionOf(partitioner: PartitionerName, key: Uint8Array, partitions: number): number {

@@ -1,6 +1,6 @@
 /** Cuts a topology at its topics into sub-topologies, and decides how many tasks each has and where its keys lie. Pure. */
 import { must } from '../../base/assert.ts';
-import { type Manifest, type PartitionerName, streamsNames } from '../../base/streams-state.ts';
+import { type Manifest, type PartitionerName, streamsNames } from '../../contracts/streams-state.ts';
 import { componentsOf } from './components.ts';
 import { copierOf, sorterOf } from './copies.ts';
 import type { Loader, Node, Source, Topology } from './node.ts';

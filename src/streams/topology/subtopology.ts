@@ -1,6 +1,7 @@
 /** The parts into which a plan cuts a topology. */
-import type { PartitionerName } from '../../base/streams-state.ts';
+
 import type { Topic } from '../../client/index.ts';
+import type { PartitionerName } from '../../contracts/streams-state.ts';
 import type { Node, Source } from './node.ts';
 
 export interface Input {

@@ -1,6 +1,7 @@
 /** The keys of a worker: its own, and all those of Kafka's connect-distributed.properties. */
-import { PROCESSING_LOG_STREAM, PROCESSING_LOG_TOPIC } from '../../base/sql-state.ts';
+
 import type { Setting, Settings } from '../../connect/index.ts';
+import { PROCESSING_LOG_STREAM, PROCESSING_LOG_TOPIC } from '../../contracts/sql-state.ts';
 
 const LOGIN = 'Use --tls, --ca, --cert, --user and --password-file, their FLOTILLA_ variables, or --profile.';
 const HTTPS = 'listeners.https.ssl.';

@@ -1,11 +1,11 @@
 /** What a worker's port serves: Connect's and ksqlDB's APIs and the metrics to callers that it has identified, and the probes to all. */
 
 import { Rights } from '../../admin/rights.ts';
-import { CALLER_HEADER, isConnectPath, WORKER_HEADER } from '../../base/connect-http.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { isSqlPath, STATE_PATH } from '../../base/sql-http.ts';
 import type { Caller } from '../../connect/cluster/definition.ts';
 import { answer, MAX_BODY_BYTES } from '../../connect/rest/api.ts';
+import { CALLER_HEADER, isConnectPath, WORKER_HEADER } from '../../contracts/connect-http.ts';
+import { isSqlPath, STATE_PATH } from '../../contracts/sql-http.ts';
 import { connectErrorBody, errorHeaders, HttpError, sqlErrorBody, statusOf } from '../../http/errors.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import type { Site } from '../../http/exchanges.ts';

@@ -1,9 +1,9 @@
 /** A worker's calls to the other workers: for the state of lasting queries, and to close a query that one of them has. */
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
-import { CALLER_HEADER } from '../../base/connect-http.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import type { SqlFailure } from '../../base/sql-http.ts';
+import { CALLER_HEADER } from '../../contracts/connect-http.ts';
+import type { SqlFailure } from '../../contracts/sql-http.ts';
 import { type WorkerCall, WorkerConnections, type WorkerTls } from '../../http/worker-connections.ts';
 import { certificateSubjectOf } from '../../port/tls.ts';
 import type { Owner } from '../../sql/catalog/catalog.ts';

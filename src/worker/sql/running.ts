@@ -1,12 +1,12 @@
 /** Gives SQL's engine the real clock, disk and network, and answers its HTTP API on a worker's port. */
 
-import { CALLER_HEADER, WORKER_HEADER } from '../../base/connect-http.ts';
 import type { DiskLock, Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { SQL_STALL_MS } from '../../base/sql-http.ts';
 import type { Client } from '../../client/index.ts';
 import type { Connectors } from '../../connect/cluster/connectors.ts';
 import type { Inspector } from '../../connect/task/inspector.ts';
+import { CALLER_HEADER, WORKER_HEADER } from '../../contracts/connect-http.ts';
+import { SQL_STALL_MS } from '../../contracts/sql-http.ts';
 import { linesOf } from '../../http/api/records/lines.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import type { WorkerTls } from '../../http/worker-connections.ts';

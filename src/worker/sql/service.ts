@@ -2,7 +2,7 @@
 import { abortable } from '../../base/abort.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
-import { SQL_CALL_MS } from '../../base/sql-http.ts';
+import { SQL_CALL_MS } from '../../contracts/sql-http.ts';
 import { nodeEnvironment as environment } from '../../platform/environment.ts';
 import type { RunningSql, SqlOptions } from './running.ts';
 

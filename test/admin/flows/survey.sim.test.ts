@@ -6,10 +6,10 @@ import { QueryCollector } from '../../../src/admin/flows/queries.ts';
 import { StreamsCollector } from '../../../src/admin/flows/streams.ts';
 import { MAX_COMPONENTS } from '../../../src/admin/flows/survey.ts';
 import { abortable } from '../../../src/base/abort.ts';
-import { PLACEHOLDERS_KEY, STATUS_TOPIC } from '../../../src/base/connect-state.ts';
-import type { Component } from '../../../src/base/flows.ts';
 import { findingCounts, MAX_FINDINGS } from '../../../src/broker/metrics/findings.ts';
 import { aclsOf } from '../../../src/cli/access/acl-words.ts';
+import { PLACEHOLDERS_KEY, STATUS_TOPIC } from '../../../src/contracts/connect-state.ts';
+import type { Component } from '../../../src/contracts/flows.ts';
 
 const SECURE = {
   'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',

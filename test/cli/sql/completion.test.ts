@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { Entity } from '../../../src/base/sql-http.ts';
 import { Completer } from '../../../src/cli/sql/completion.ts';
+import type { Entity } from '../../../src/contracts/sql-http.ts';
 import { CATALOG } from './mock.ts';
 
 const described = {

@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { PassThrough, Writable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
-import type { KsqlRequest, QueryRequest, SqlCatalog } from '../../../src/base/sql-http.ts';
+import type { KsqlRequest, QueryRequest, SqlCatalog } from '../../../src/contracts/sql-http.ts';
 
 export type Sent = Partial<KsqlRequest & QueryRequest> & { readonly path: string };
 

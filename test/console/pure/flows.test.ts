@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Component } from '../../../src/base/flows.ts';
 import { type FlowNode, flowsOf, graphOf, lineageOf } from '../../../src/console/flows/graph.ts';
 import { layoutOf } from '../../../src/console/flows/layout.ts';
+import type { Component } from '../../../src/contracts/flows.ts';
 
 const FAILURE = { kind: 'query-failed', severity: 'degraded', count: 1, summary: '', cause: '', remedy: '' } as const;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { SqlCatalog } from '../../../src/base/sql-http.ts';
 import { suggestionsAt } from '../../../src/console/sql/completions.ts';
 import { statementsAt, withoutSecrets } from '../../../src/console/sql/script.ts';
+import type { SqlCatalog } from '../../../src/contracts/sql-http.ts';
 
 /** `|` marks the cursor, and two of them a selection. */
 function marked(text: string) {

@@ -1,7 +1,7 @@
 /** The life of lasting queries on several workers. */
 import { expect, it, vi } from 'vitest';
-import { CATALOG_TOPIC } from '../../../src/base/sql-state.ts';
 import type { Client } from '../../../src/client/index.ts';
+import { CATALOG_TOPIC } from '../../../src/contracts/sql-state.ts';
 import { APPLICATION_PREFIX, applicationName } from '../../../src/sql/catalog/names.ts';
 import { LastingQueries } from '../../../src/sql/cluster/persistent.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';

@@ -1,6 +1,6 @@
 /** KSQL_PROCESSING_LOG. `rights.sim.test.ts` has what it hides on a cluster with an authorizer. */
 import { expect, it } from 'vitest';
-import { PROCESSING_LOG_TOPIC } from '../../../src/base/sql-state.ts';
+import { PROCESSING_LOG_TOPIC } from '../../../src/contracts/sql-state.ts';
 import { MAX_QUERY_ENTRIES } from '../../../src/sql/cluster/processing-log.ts';
 import { upTo } from '../../seeds.ts';
 import { callOf, EARLIEST, rowsOf, sleep, withWorkers } from './workers.ts';

@@ -3,9 +3,9 @@
 import { expect, it } from 'vitest';
 import { QueryCollector } from '../../../src/admin/flows/queries.ts';
 import { RIGHTS_MS } from '../../../src/admin/rights.ts';
-import { CATALOG_TOPIC, PROCESSING_LOG_TOPIC } from '../../../src/base/sql-state.ts';
 import { aclsOf } from '../../../src/cli/access/acl-words.ts';
 import type { Client } from '../../../src/client/index.ts';
+import { CATALOG_TOPIC, PROCESSING_LOG_TOPIC } from '../../../src/contracts/sql-state.ts';
 import { answer, type RestParts, type RestRequest } from '../../../src/sql/rest/api.ts';
 import { parseStatement } from '../../../src/sql/syntax/parser.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';

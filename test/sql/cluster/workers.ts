@@ -1,7 +1,7 @@
 /** SQL engines in a simulated cluster, each on its own machine with its own disk. They run the production code. */
 import type { Logger } from '../../../src/base/environment.ts';
-import { STATE_PATH } from '../../../src/base/sql-http.ts';
 import { Client, type ClientOptions } from '../../../src/client/index.ts';
+import { STATE_PATH } from '../../../src/contracts/sql-http.ts';
 import { type Call, type EngineOptions, type OpenQuery, type Outcome, SqlEngine } from '../../../src/sql/cluster/engine.ts';
 import { BUILT_IN } from '../../../src/sql/functions/index.ts';
 import { parseScript, parseStatement } from '../../../src/sql/syntax/parser.ts';

@@ -1,7 +1,7 @@
 /** Where a guess may not give PostgreSQL's answer, the query says so. */
 import { Readable } from 'node:stream';
 import { expect, test, vi } from 'vitest';
-import { shownTypeOf } from '../../../src/base/sql-http.ts';
+import { shownTypeOf } from '../../../src/contracts/sql-http.ts';
 import { fieldOf } from '../../../src/sql/rest/shapes.ts';
 import { caseOptions } from '../host.ts';
 import { worldOf } from '../oracle/oracle.ts';

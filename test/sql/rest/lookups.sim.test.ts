@@ -1,7 +1,7 @@
 /** A pull query by key is planned once for its shape. The general path is the oracle: a statement before the query forces it. */
 import { expect, it, vi } from 'vitest';
 import { RIGHTS_MS } from '../../../src/admin/rights.ts';
-import { KSQL_TYPE } from '../../../src/base/sql-http.ts';
+import { KSQL_TYPE } from '../../../src/contracts/sql-http.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { variants } from '../../variants.ts';
 import { type Site, sleep, withSite } from './site.ts';

@@ -1,6 +1,6 @@
 /** The calls that stream: queries and inserts. */
 import { expect, it } from 'vitest';
-import { DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE } from '../../../src/base/sql-http.ts';
+import { DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE } from '../../../src/contracts/sql-http.ts';
 import { MAX_WAITING_ROWS } from '../../../src/sql/rest/inserts.ts';
 import { EARLIEST, ORDERS, sleep, textOf, withSite } from './site.ts';
 

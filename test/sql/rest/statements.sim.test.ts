@@ -1,6 +1,6 @@
 /** `/ksql`, and the calls about the server. */
 import { expect, it } from 'vitest';
-import { KSQL_TYPE } from '../../../src/base/sql-http.ts';
+import { KSQL_TYPE } from '../../../src/contracts/sql-http.ts';
 import { MAX_STATEMENTS } from '../../../src/sql/rest/bodies.ts';
 import { ORDERS, sleep, withSite } from './site.ts';
 

@@ -1,6 +1,6 @@
 /** The warnings of an answer, in each of its forms. */
 import { expect, it } from 'vitest';
-import { DETAILS_PROPERTY, PROTOBUF_TYPE } from '../../../src/base/sql-http.ts';
+import { DETAILS_PROPERTY, PROTOBUF_TYPE } from '../../../src/contracts/sql-http.ts';
 import { EARLIEST, ORDERS, sleep, withSite } from './site.ts';
 
 const CHAIN = `${ORDERS} CREATE STREAM copy AS SELECT * FROM orders; CREATE TABLE sums AS SELECT id, SUM(n) AS n FROM copy GROUP BY id;

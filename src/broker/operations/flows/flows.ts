@@ -5,9 +5,9 @@
 import { abortable } from '../../../base/abort.ts';
 import type { Timer } from '../../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
-import { type FindingItem, type Flows, findingsIn, type GroupLoss, type SeenMark, type TopicReaders } from '../../../base/flows.ts';
 import { quoted } from '../../../base/format-value.ts';
 import { OFFSETS_TOPIC } from '../../../base/internal-topics.ts';
+import { type FindingItem, type Flows, findingsIn, type GroupLoss, type SeenMark, type TopicReaders } from '../../../contracts/flows.ts';
 import { type Call, withCallTimeout } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
 import { queueAdvice } from './queue-advice.ts';

@@ -4,14 +4,14 @@
  */
 
 import { byIdentity } from '../../../base/cache.ts';
-import { CONFIGS_TOPIC } from '../../../base/connect-state.ts';
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
-import type { GroupLoss, TopicReaders } from '../../../base/flows.ts';
 import { formatGroupName } from '../../../base/group-name.ts';
 import type { BrokerId } from '../../../base/ids.ts';
 import { OFFSETS_TOPIC } from '../../../base/internal-topics.ts';
 import { pause } from '../../../base/pause.ts';
-import { CATALOG_TOPIC } from '../../../base/sql-state.ts';
+import { CONFIGS_TOPIC } from '../../../contracts/connect-state.ts';
+import type { GroupLoss, TopicReaders } from '../../../contracts/flows.ts';
+import { CATALOG_TOPIC } from '../../../contracts/sql-state.ts';
 import { BROKER } from '../../../security/principal.ts';
 import type { Partition } from '../../partition/partition.ts';
 import { within } from '../../time/deadline.ts';

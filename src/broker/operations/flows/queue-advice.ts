@@ -1,6 +1,7 @@
 /** The findings about queues that belong to no group, and follow from the metadata. */
-import type { FindingItem, Flows } from '../../../base/flows.ts';
+
 import { many } from '../../../base/format-value.ts';
+import type { FindingItem, Flows } from '../../../contracts/flows.ts';
 import { effectiveTopicConfig } from '../../config/dynamic-config.ts';
 import type { BrokerContext } from '../context.ts';
 import { ISOLATION, MAX_ISOLATED_GROUPS } from '../queues/isolation.ts';

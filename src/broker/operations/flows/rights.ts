@@ -1,7 +1,7 @@
 /** What one caller may see of the flows, and mark as seen. Only a mark is audited, because a list that omits something denies nothing. */
-import { CONFIGS_TOPIC } from '../../../base/connect-state.ts';
-import type { Component, ComponentFinding, Flows } from '../../../base/flows.ts';
-import { streamsNames } from '../../../base/streams-state.ts';
+import { CONFIGS_TOPIC } from '../../../contracts/connect-state.ts';
+import type { Component, ComponentFinding, Flows } from '../../../contracts/flows.ts';
+import { streamsNames } from '../../../contracts/streams-state.ts';
 import type { Action } from '../../access/authorization/actions.ts';
 import type { BrokerAuthorizer } from '../../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../../access/caller.ts';

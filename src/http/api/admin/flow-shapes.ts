@@ -1,6 +1,6 @@
-/** The JSON of components and their findings (src/base/flows.ts). */
+/** The JSON of components and their findings (src/contracts/flows.ts). */
 import * as v from 'valibot';
-import { COMPONENT_TYPES } from '../../../base/flows.ts';
+import { COMPONENT_TYPES } from '../../../contracts/flows.ts';
 import * as s from './shapes.ts';
 
 const componentId = v.object({ type: v.picklist(COMPONENT_TYPES), name: v.string() });

@@ -1,6 +1,7 @@
 /** A connector's status as the REST API gives it, and how the commands, the console and the health report sum it up. */
+
+import { shellArgument } from '../base/format-value.ts';
 import type { State } from './connect-state.ts';
-import { shellArgument } from './format-value.ts';
 
 export interface JobStatus {
   /** A task's number. The connector's own job has none. */

@@ -1,5 +1,5 @@
 /** What brokers and workers agree on, so that a broker can pass Kafka Connect's REST API on without loading it. */
-import { RELEASE } from './release.ts';
+import { RELEASE } from '../base/release.ts';
 
 /**
  * A broker names the principal that it has authenticated, percent-encoded. The worker identifies the caller by itself, and refuses the call

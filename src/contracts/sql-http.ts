@@ -2,7 +2,7 @@
  * ksqlDB's HTTP API: its paths, requests and answers, so that brokers, the command line and the console need not load SQL.
  * What ksqlDB lacks is marked as Flotilla's. docs/sql/http.md has examples.
  */
-import type { ErrorCode } from './errors.ts';
+import type { ErrorCode } from '../base/errors.ts';
 
 /** The answers of all paths but the two that stream by lines. */
 export const KSQL_TYPE = 'application/vnd.ksql.v1+json';

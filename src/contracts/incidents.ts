@@ -10,8 +10,9 @@
  *   APPLICATION/hasTruncatedTime   SQL: the query has dropped a time's digits beyond milliseconds
  *   APPLICATION/commitIntervalMs   only if it is so long that the application would look stalled
  */
+
+import { isTopicName } from '../base/group-name.ts';
 import type { Position } from './flows.ts';
-import { isTopicName } from './group-name.ts';
 
 /** `lost` records were deleted before the task read them. `keyless` ones are records of a table that have no key. */
 export const LOSS_KINDS = ['skipped', 'dead', 'late', 'lost', 'keyless'] as const;
