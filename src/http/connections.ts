@@ -32,7 +32,7 @@ interface Connection {
 }
 
 export class HttpConnections {
-  readonly #options: Omit<HttpOptions, 'site'>;
+  readonly #options: HttpOptions;
   readonly #rules: OriginPolicy;
   readonly #site: Site | undefined;
   readonly #exchanges: Exchanges | undefined;
@@ -44,7 +44,7 @@ export class HttpConnections {
   #isClosing = false;
 
   /** Without a site, only the routes are served. */
-  constructor(options: Omit<HttpOptions, 'site'>, site?: Site) {
+  constructor(options: HttpOptions, site?: Site) {
     this.#options = options;
     this.#rules = new OriginPolicy(options.names, site?.allowedOrigins, site?.role);
     this.#site = site;

@@ -5,16 +5,20 @@ import type { Http2Requests } from '../port/http2-requests.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
 import { refuseInHttp } from '../port/refusal.ts';
 import type { HttpConnections } from './connections.ts';
-import type { HttpOptions } from './routes.ts';
+import { type HttpOptions, METHODS } from './routes.ts';
+import type { SiteOptions } from './site-options.ts';
 
-export const METHODS = ['GET ', 'HEAD ', 'POST ', 'PUT ', 'DELETE ', 'OPTIONS ', 'PATCH ', 'TRACE ', 'CONNECT '];
+interface ProtocolOptions extends HttpOptions {
+  /** If not set, only the routes are served. */
+  readonly site?: SiteOptions | undefined;
+}
 
 export class HttpProtocol implements Protocol {
   readonly name = 'HTTP';
-  readonly #options: HttpOptions;
+  readonly #options: ProtocolOptions;
   #connections: Promise<HttpConnections> | undefined;
 
-  constructor(options: HttpOptions) {
+  constructor(options: ProtocolOptions) {
     this.#options = options;
   }
 

@@ -10,18 +10,13 @@ import type { BrokerOperations } from '../broker/operations/broker-operations.ts
 import { certificateSubjectOf } from '../port/tls.ts';
 import { CLIENT_ID_HEADER } from '../rpc/types.ts';
 import { plainAddress } from '../security/address.ts';
+import { authorizationOf } from './authorization.ts';
 import { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
-import type { SiteOptions } from './routes.ts';
+import type { SiteOptions } from './site-options.ts';
 
 /** The client id for quotas and the audit log, unless the header `Flotilla-Client-Id` sets another. */
 const DEFAULT_CLIENT_ID = 'flotilla-http';
-
-/**
- * A browser cannot set headers on a WebSocket. Instead it offers two subprotocols: `flotilla`, and this prefix followed by the header's
- * value in base64url.
- */
-const AUTHORIZATION_PROTOCOL = 'flotilla.authorization.';
 
 export interface RequestContext extends Disposable {
   readonly caller: Caller;
@@ -67,11 +62,6 @@ function endWith(login: Login, origin: Origin, exchange: Exchange, { logins, bro
     timer?.cancel();
     unwatch();
   };
-}
-
-export function authorizationOf({ authorization, 'sec-websocket-protocol': protocols }: IncomingHttpHeaders): string | undefined {
-  const offered = protocols?.split(/[\s,]+/).find((each) => each.startsWith(AUTHORIZATION_PROTOCOL));
-  return offered === undefined ? authorization : Buffer.from(offered.slice(AUTHORIZATION_PROTOCOL.length), 'base64url').toString();
 }
 
 function clientIdOf(headers: IncomingHttpHeaders): string {

@@ -1,11 +1,10 @@
 /** Types for the operational HTTP routes. */
 import type { OutgoingHttpHeaders } from 'node:http';
 import type { Readable, Writable } from 'node:stream';
-import type { ConnectionOptions } from 'node:tls';
 import type { Logger } from '../base/environment.ts';
-import type { Login } from '../broker/access/logins/logins.ts';
-import type { BrokerConfig } from '../broker/config/config.ts';
-import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
+
+/** How a request of HTTP/1.1 begins. */
+export const METHODS = ['GET ', 'HEAD ', 'POST ', 'PUT ', 'DELETE ', 'OPTIONS ', 'PATCH ', 'TRACE ', 'CONNECT '];
 
 /** The part of Node's `ServerResponse` that both versions of HTTP have. */
 export interface HttpResponse extends Writable {
@@ -45,28 +44,8 @@ export type HttpRoute = (request: HttpRequest) => HttpReply | Promise<HttpReply>
 
 export type HttpRoutes = Readonly<Record<string, HttpRoute>>;
 
-/** What a listener needs for the console, the REST API and the schema registry. */
-export interface SiteOptions {
-  readonly listener: string;
-  readonly config: Pick<BrokerConfig, 'http'>;
-  readonly guard: {
-    loginOf(listener: string, request: Pick<HttpRequest, 'caller' | 'authorization' | 'signal'>): Promise<Login>;
-    challengesOf(listener: string): readonly string[];
-  };
-  /** Returns undefined until the broker serves clients. */
-  readonly served: () => BrokerOperations | undefined;
-  /** Ends the process after an invariant is violated. */
-  readonly fatal: (error: Error) => void;
-  /** Returns the options for a TLS connection to a worker. Default: Node's certificate authorities. */
-  readonly workerTls?: (() => ConnectionOptions) | undefined;
-  /** Set under `flotilla dev`, which starts a worker when this is called. */
-  readonly needsWorker?: (() => void) | undefined;
-}
-
 export interface HttpOptions {
   readonly routes: HttpRoutes;
-  /** If not set, only the routes are served. */
-  readonly site?: SiteOptions | undefined;
   /** The machine's host names, besides its addresses. */
   readonly names: readonly string[];
   readonly log: Logger;

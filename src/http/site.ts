@@ -10,7 +10,7 @@ import { confluentErrorBody, connectErrorBody, errorBody, errorHeaders, HttpErro
 import type { Exchange } from './exchange.ts';
 import type { Site } from './exchanges.ts';
 import { authenticate } from './request-context.ts';
-import type { SiteOptions } from './routes.ts';
+import type { SiteOptions } from './site-options.ts';
 
 type Part = 'root' | 'console' | 'api' | 'registry' | 'connect' | 'sql';
 

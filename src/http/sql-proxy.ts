@@ -5,9 +5,10 @@ import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import { CALLER_HEADER, WORKER_HEADER } from '../contracts/connect-http.ts';
 import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, SQL_STALL_MS, WARNINGS_TRAILER } from '../contracts/sql-http.ts';
 import { crc32 } from '../platform/crc32.ts';
+import { authorizationOf } from './authorization.ts';
 import { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
-import { authorizationOf, type RequestContext } from './request-context.ts';
+import type { RequestContext } from './request-context.ts';
 import { PROBE_AFTER_MS, Unreached, type WorkerCall, WorkerConnections } from './worker-connections.ts';
 import { findWorkers, MAX_TRIED, type ProxyOptions, picked, refuseUnseen, upload, withErrors } from './worker-proxy.ts';
 

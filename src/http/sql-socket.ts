@@ -1,8 +1,8 @@
 /** `/ws/query`. A worker answers it with lines, and whoever holds the client's WebSocket sends each as a message. */
 import { FlotillaError } from '../base/errors.ts';
-import { FAILED, NORMAL, openSocket, sendText } from './api/socket.ts';
 import { HttpError, sqlErrorBody } from './errors.ts';
 import type { Exchange } from './exchange.ts';
+import { FAILED, NORMAL, openSocket, sendText } from './websocket.ts';
 
 const FAILURE = /^\{"@type":"\w+_error"/;
 

@@ -17,8 +17,8 @@ import { groupPrincipal, groupsOf } from '../security/groups.ts';
 import { HttpError } from './errors.ts';
 import type { Exchange } from './exchange.ts';
 import type { RequestContext } from './request-context.ts';
-import type { SiteOptions } from './routes.ts';
 import { nodeHttp } from './server.ts';
+import type { SiteOptions } from './site-options.ts';
 import { dial } from './worker-connections.ts';
 
 export type ProxyOptions = Pick<SiteOptions, 'workerTls' | 'needsWorker'>;

@@ -1,28 +1,7 @@
-/** A WebSocket of the API: its handshake, its pings, and how it ends. */
-import { createRequire } from 'node:module';
-import type { WebSocket } from 'ws';
-import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+/** Runs an endpoint of the API on a WebSocket. */
 import { errorBody } from '../errors.ts';
-import { clientDisconnected, type Exchange } from '../exchange.ts';
+import { FAILED, NORMAL, openSocket, sendText } from '../websocket.ts';
 import type { ApiRequest, SocketEndpoint } from './endpoint.ts';
-
-/** The largest message from a client. */
-export const MAX_MESSAGE_BYTES = 2 * 1024 * 1024;
-/** A client is disconnected if it has neither sent nor read anything from one ping to the next. The ping may wait behind messages. */
-const PING_INTERVAL_MS = 30_000;
-/** The header and the mask of a client's ping or pong. */
-const CONTROL_FRAME_BYTES = 6;
-export const NORMAL = 1000;
-export const FAILED = 1011;
-
-const { WebSocketServer } = createRequire(import.meta.url)('ws') as typeof import('ws');
-const server = new WebSocketServer({
-  noServer: true,
-  clientTracking: false,
-  maxPayload: MAX_MESSAGE_BYTES,
-  // Never select the other subprotocol, which holds the login.
-  handleProtocols: (offered) => offered.has('flotilla') && 'flotilla',
-});
 
 export async function serveSocket(endpoint: SocketEndpoint, request: ApiRequest<Record<string, unknown>>, head: Buffer): Promise<void> {
   const { exchange, signal, broker } = request;
@@ -37,85 +16,4 @@ export async function serveSocket(endpoint: SocketEndpoint, request: ApiRequest<
     raw.send(JSON.stringify({ type: 'error', ...errorBody(error) }), () => {});
     raw.close(FAILED, error.code);
   }
-}
-
-/** The exchange is aborted when the socket closes. Returns undefined if the handshake was invalid, and has then sent the refusal. */
-export function openSocket(exchange: Exchange, head: Buffer): WebSocket | undefined {
-  exchange.signal.throwIfAborted();
-  const raw = accept(exchange, head);
-  if (raw === undefined) return undefined;
-  let isAlive = true;
-  const alive = () => {
-    isAlive = true;
-  };
-  const pings = setInterval(() => {
-    if (!isAlive) return raw.terminate();
-    isAlive = false;
-    raw.ping();
-  }, PING_INTERVAL_MS);
-  exchange.request.socket.on('data', alive).on('drain', alive);
-  holdPartialMessages(raw, exchange);
-  raw.on('error', (error) => exchange.abort(new FlotillaError('INVALID_REQUEST', `The WebSocket failed: ${sentenceOf(error)}`)));
-  raw.on('close', () => {
-    clearInterval(pings);
-    exchange.abort(clientDisconnected());
-  });
-  return raw;
-}
-
-/** Counts the bytes of an incomplete message against the listener's limit. */
-function holdPartialMessages(raw: WebSocket, exchange: Exchange): void {
-  let hasEnded = false;
-  let controlBytes = 0;
-  const control = (payload: Buffer) => {
-    controlBytes += CONTROL_FRAME_BYTES + payload.length;
-  };
-  raw.on('ping', control).on('pong', control);
-  raw.on('message', () => {
-    hasEnded = true;
-  });
-  const { socket } = exchange.request;
-  // This runs after the library has parsed the chunk.
-  const count = ({ length }: Buffer): void => {
-    try {
-      if (hasEnded) exchange.release();
-      else if (length > controlBytes) exchange.hold(length - controlBytes);
-    } catch (error) {
-      if (!(error instanceof FlotillaError)) throw error;
-      exchange.abort(error);
-    }
-    hasEnded = false;
-    controlBytes = 0;
-  };
-  socket.on('data', count);
-  const stop = (): void => {
-    socket.off('data', count);
-    // A client in the middle of a message cannot answer the close, and the library would keep that message meanwhile.
-    if (exchange.isHolding) setImmediate(() => raw.terminate());
-  };
-  exchange.signal.addEventListener('abort', stop, { once: true });
-  raw.once('close', () => exchange.release());
-}
-
-function accept({ request }: Exchange, head: Buffer): WebSocket | undefined {
-  let accepted: WebSocket | undefined;
-  // It calls back synchronously, because no client verification is configured.
-  server.handleUpgrade(request, request.socket, head, (socket) => {
-    accepted = socket;
-  });
-  return accepted;
-}
-
-/** Resolves when the message is written. */
-export function sendText(raw: WebSocket, text: string, signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.reject(signal.reason);
-  return new Promise((resolve, reject) => {
-    const aborted = () => reject(signal.reason);
-    signal.addEventListener('abort', aborted, { once: true });
-    raw.send(text, (error) => {
-      signal.removeEventListener('abort', aborted);
-      if (error) reject(clientDisconnected());
-      else resolve();
-    });
-  });
 }

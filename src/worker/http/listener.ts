@@ -2,7 +2,7 @@
 import { performServerHandshake } from 'node:http2';
 import type { Socket } from 'node:net';
 import { HttpConnections } from '../../http/connections.ts';
-import { METHODS } from '../../http/protocol.ts';
+import { METHODS } from '../../http/routes.ts';
 import { PROBE_AFTER_MS } from '../../http/worker-connections.ts';
 import { openPorts } from '../../port/port.ts';
 import { beginsWith, type Protocol } from '../../port/protocol.ts';

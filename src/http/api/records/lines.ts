@@ -1,8 +1,8 @@
 /** A body of any length, line by line. */
 import { isUtf8 } from 'node:buffer';
 import { FlotillaError } from '../../../base/errors.ts';
-import { MAX_JSON_BYTES } from './json-body.ts';
 
+const MAX_LINE_BYTES = 4 * 1024 * 1024;
 const [LINE_FEED, CARRIAGE_RETURN] = [0x0a, 0x0d];
 /** Keeps a large chunk from blocking the event loop. */
 const SLICE_BYTES = 256 * 1024;
@@ -36,10 +36,10 @@ export async function* linesOf(body: AsyncIterable<Buffer>): AsyncGenerator<stri
     for (let at = 0; at < chunk.length; at += SLICE_BYTES) {
       const slice = chunk.subarray(at, at + SLICE_BYTES);
       const end = slice.lastIndexOf(LINE_FEED);
-      if (heldBytes + (end < 0 ? slice.length : slice.indexOf(LINE_FEED)) > MAX_JSON_BYTES)
+      if (heldBytes + (end < 0 ? slice.length : slice.indexOf(LINE_FEED)) > MAX_LINE_BYTES)
         throw new FlotillaError(
           'MESSAGE_TOO_LARGE',
-          `Line ${count + 1} has more than ${MAX_JSON_BYTES} bytes. Put each record on its own line.`,
+          `Line ${count + 1} has more than ${MAX_LINE_BYTES} bytes. Put each record on its own line.`,
         );
       if (end >= 0) {
         yield* split(Buffer.concat([...held, slice.subarray(0, end)]));
