@@ -54,6 +54,7 @@ const allowed: Record<string, readonly string[]> = {
   'rpc/types': [],
   port: ['base', 'security'],
   rpc: ['base', 'gen', 'raft', 'rpc/types', 'port'],
+  'http-server': ['base', 'contracts', 'security', 'platform', 'port'],
   http: [
     'base',
     'contracts',
@@ -64,6 +65,7 @@ const allowed: Record<string, readonly string[]> = {
     'registry',
     'platform',
     'port',
+    'http-server',
     'rpc/types',
     'metadata',
     'controller',
@@ -77,7 +79,7 @@ const allowed: Record<string, readonly string[]> = {
   connect: ['base', 'contracts', 'schema', 'values', 'java', 'client', 'admin'],
   streams: ['base', 'contracts', 'record', 'values', 'java', 'client', 'admin'],
   sql: ['base', 'contracts', 'schema', 'values', 'java', 'client', 'admin', 'streams'],
-  worker: ['base', 'contracts', 'security', 'record', 'platform', 'port', 'http', 'client', 'admin', 'connect', 'streams', 'sql'],
+  worker: ['base', 'contracts', 'security', 'record', 'platform', 'port', 'http-server', 'client', 'admin', 'connect', 'streams', 'sql'],
   testing: [
     'base',
     'security',
@@ -128,7 +130,7 @@ const composition: Record<string, readonly string[]> = {
  * Folders that may use Node directly. All others get clocks, timers, disks and sockets by injection, so that the production broker runs in
  * simulation.
  */
-const impure = ['platform', 'server', 'worker', 'cli', 'port', 'rpc', 'http', 'kafka'];
+const impure = ['platform', 'server', 'worker', 'cli', 'port', 'rpc', 'http-server', 'http', 'kafka'];
 /** This file replaces Node's clock and timers when a user's code is simulated. */
 const IN_PLACE_OF_NODE = join(source, 'testing/process-time.ts');
 
@@ -205,7 +207,7 @@ function circles(): string[][] {
 
 describe('the house is in order', () => {
   test('docs/ARCHITECTURE.md shows the same import table', () => {
-    const rows = readFileSync(join(root, 'docs/ARCHITECTURE.md'), 'utf8').matchAll(/^\| `([\w/]+)` \|.*\| (.+) \|$/gm);
+    const rows = readFileSync(join(root, 'docs/ARCHITECTURE.md'), 'utf8').matchAll(/^\| `([\w/-]+)` \|.*\| (.+) \|$/gm);
     const shown = [...rows].map(([, folder, list = '']) => [folder, list === 'nothing' ? [] : list.replaceAll('`', '').split(', ')]);
     expect(Object.fromEntries(shown)).toEqual(allowed);
   });
@@ -318,7 +320,7 @@ describe('the house is in order', () => {
     const wrong = sources
       .filter(
         (path) =>
-          !['platform', 'server', 'worker', 'cli', 'gen', 'port', 'http', 'browser', 'console'].includes(folderOf(path)) &&
+          !['platform', 'server', 'worker', 'cli', 'gen', 'port', 'http-server', 'http', 'browser', 'console'].includes(folderOf(path)) &&
           !/rpc[\\/](?:grpc-|single-stream)|kafka[\\/](?:connection|protocol)\.ts/.test(path) &&
           path !== IN_PLACE_OF_NODE,
       )

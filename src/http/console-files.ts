@@ -9,9 +9,9 @@
 import { createHash } from 'node:crypto';
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
+import { HttpError } from '../http-server/errors.ts';
+import type { Exchange } from '../http-server/exchange.ts';
 import { readLibrary, readWebFile } from '../platform/web-files.ts';
-import { HttpError } from './errors.ts';
-import type { Exchange } from './exchange.ts';
 
 /** Only the SQL page loads CodeMirror and the packages that it imports. */
 const LIBRARIES = [

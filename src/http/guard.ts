@@ -4,8 +4,8 @@ import type { BrokerAuthorizer } from '../broker/access/authorization/broker-aut
 import type { Login, Logins } from '../broker/access/logins/logins.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import { requiresLogin, type SecurityConfig } from '../broker/config/security.ts';
+import { type HttpReply, type HttpRequest, type HttpRoute, refusal } from '../http-server/routes.ts';
 import { ANONYMOUS } from '../security/principal.ts';
-import { type HttpReply, type HttpRequest, type HttpRoute, refusal } from './routes.ts';
 
 /** The listener name that is used for `flotilla.http.listener`. */
 export const HTTP_LISTENER = 'flotilla.http.listener';

@@ -8,7 +8,7 @@ import { LATENCY_BOUNDS_MS, type LatencyHistogram } from '../base/latency-histog
 import type { Broker } from '../broker/broker.ts';
 import { type Metric, metrics, type Sample } from '../broker/metrics/metrics.ts';
 import type { Observation } from '../broker/metrics/observation.ts';
-import type { HttpReply } from './routes.ts';
+import type { HttpReply } from '../http-server/routes.ts';
 
 /** The prom-client process metrics that matter for a broker, with their descriptions. */
 export const processMetrics: Readonly<Record<string, string>> = {

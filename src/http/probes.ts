@@ -3,11 +3,11 @@ import { RELEASE } from '../base/release.ts';
 import type { Broker } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import { isSecured, requiresLogin } from '../broker/config/security.ts';
+import { type HttpReply, type HttpRoute, type HttpRoutes, refusal } from '../http-server/routes.ts';
+import type { HttpServer } from '../http-server/server.ts';
 import { HTTP_LISTENER, type HttpGuard } from './guard.ts';
 import type { MetricsPage } from './metrics.ts';
 import type { Profiles } from './profiles.ts';
-import { type HttpReply, type HttpRoute, type HttpRoutes, refusal } from './routes.ts';
-import type { HttpServer } from './server.ts';
 
 type ProbedBroker = Pick<Broker, 'readiness' | 'observe'> & Partial<Pick<Broker, 'metadata'>>;
 type Settings = Pick<BrokerConfig, 'nodeId' | 'httpListener' | 'httpProfiles' | 'security' | 'settings'>;
@@ -37,7 +37,11 @@ export class Probes {
     const probes = new Probes(config, guard, others);
     if (httpListener === undefined) return probes;
     // Loaded only if the listener is configured, so that other brokers start without this code.
-    const [{ serveHttp }, { forThisMachine }] = await Promise.all([import('./server.ts'), import('./profiles.ts'), probes.#loadPage()]);
+    const [{ serveHttp }, { forThisMachine }] = await Promise.all([
+      import('../http-server/server.ts'),
+      import('./profiles.ts'),
+      probes.#loadPage(),
+    ]);
     const allowed = (route: HttpRoute) => (httpProfiles === 'anywhere' ? route : forThisMachine(httpListener.host, route));
     probes.#server = await serveHttp(httpListener, { ...probes.routesOf(HTTP_LISTENER), ...probes.#profileRoutes(HTTP_LISTENER, allowed) });
     return probes;

@@ -1,8 +1,8 @@
 /** A broker's /debug/… routes: CPU and memory profiles for diagnosing slowness. Only one profile runs at a time. */
 
+import { type HttpContent, type HttpReply, type HttpRoute, refusal } from '../http-server/routes.ts';
 import { allocationProfile, cpuProfile, heapSnapshot } from '../platform/process/profiles.ts';
 import { isLoopback } from '../security/address.ts';
-import { type HttpContent, type HttpReply, type HttpRoute, refusal } from './routes.ts';
 
 const DEFAULT_SECONDS = 10;
 const MAX_SECONDS = 120;

@@ -1,11 +1,11 @@
 /** HTTP as one of the protocols of a port. It takes HTTP/1.1 connections, and the HTTP/2 requests that gRPC passes on. */
 import type { Socket } from 'node:net';
 import { type FlotillaError, messageOf } from '../base/errors.ts';
+import type { HttpConnections } from '../http-server/connections.ts';
+import { type HttpOptions, METHODS } from '../http-server/routes.ts';
 import type { Http2Requests } from '../port/http2-requests.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
 import { refuseInHttp } from '../port/refusal.ts';
-import type { HttpConnections } from './connections.ts';
-import { type HttpOptions, METHODS } from './routes.ts';
 import type { SiteOptions } from './site-options.ts';
 
 interface ProtocolOptions extends HttpOptions {
@@ -49,7 +49,7 @@ export class HttpProtocol implements Protocol {
 
   async #load(): Promise<HttpConnections> {
     const { site, ...options } = this.#options;
-    const [{ HttpConnections }, { BrokerSite }] = await Promise.all([import('./connections.ts'), import('./site.ts')]);
+    const [{ HttpConnections }, { BrokerSite }] = await Promise.all([import('../http-server/connections.ts'), import('./site.ts')]);
     return new HttpConnections(options, site && new BrokerSite(site, options.log));
   }
 

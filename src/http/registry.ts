@@ -1,9 +1,9 @@
 /** Serves the schema registry over HTTP. Its paths and responses are in `src/registry`. */
 import { FlotillaError } from '../base/errors.ts';
 import { withinRequestQuota } from '../broker/access/quotas/request-turn.ts';
+import { HttpError } from '../http-server/errors.ts';
+import type { Exchange } from '../http-server/exchange.ts';
 import { MAX_SCHEMA_LENGTH } from '../schema/types.ts';
-import { HttpError } from './errors.ts';
-import type { Exchange } from './exchange.ts';
 import type { RequestContext } from './request-context.ts';
 
 const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json';

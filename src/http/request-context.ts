@@ -7,12 +7,12 @@ import { FlotillaError } from '../base/errors.ts';
 import type { Caller } from '../broker/access/caller.ts';
 import type { Login, Origin } from '../broker/access/logins/logins.ts';
 import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
+import { authorizationOf } from '../http-server/authorization.ts';
+import { HttpError } from '../http-server/errors.ts';
+import type { Exchange } from '../http-server/exchange.ts';
 import { certificateSubjectOf } from '../port/tls.ts';
 import { CLIENT_ID_HEADER } from '../rpc/types.ts';
 import { plainAddress } from '../security/address.ts';
-import { authorizationOf } from './authorization.ts';
-import { HttpError } from './errors.ts';
-import type { Exchange } from './exchange.ts';
 import type { SiteOptions } from './site-options.ts';
 
 /** The client id for quotas and the audit log, unless the header `Flotilla-Client-Id` sets another. */

@@ -2,7 +2,7 @@ import type { ConnectionOptions } from 'node:tls';
 import type { Login } from '../broker/access/logins/logins.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
-import type { HttpRequest } from './routes.ts';
+import type { HttpRequest } from '../http-server/routes.ts';
 
 /** What a listener needs for the console, the REST API and the schema registry. */
 export interface SiteOptions {

@@ -5,10 +5,10 @@ import type { FlotillaError } from '../base/errors.ts';
 import { failureOf } from '../broker/operations/failures.ts';
 import { isConnectPath, serverInfo } from '../contracts/connect-http.ts';
 import { isSqlPath } from '../contracts/sql-http.ts';
+import { confluentErrorBody, connectErrorBody, errorBody, errorHeaders, HttpError, sqlErrorBody, statusOf } from '../http-server/errors.ts';
+import type { Exchange } from '../http-server/exchange.ts';
+import type { Site } from '../http-server/exchanges.ts';
 import { isRegistryPath } from '../registry/paths.ts';
-import { confluentErrorBody, connectErrorBody, errorBody, errorHeaders, HttpError, sqlErrorBody, statusOf } from './errors.ts';
-import type { Exchange } from './exchange.ts';
-import type { Site } from './exchanges.ts';
 import { authenticate } from './request-context.ts';
 import type { SiteOptions } from './site-options.ts';
 

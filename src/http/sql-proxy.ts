@@ -4,12 +4,12 @@ import { buffer } from 'node:stream/consumers';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import { CALLER_HEADER, WORKER_HEADER } from '../contracts/connect-http.ts';
 import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, SQL_STALL_MS, WARNINGS_TRAILER } from '../contracts/sql-http.ts';
+import { authorizationOf } from '../http-server/authorization.ts';
+import { HttpError } from '../http-server/errors.ts';
+import type { Exchange } from '../http-server/exchange.ts';
+import { PROBE_AFTER_MS, Unreached, type WorkerCall, WorkerConnections } from '../http-server/worker-connections.ts';
 import { crc32 } from '../platform/crc32.ts';
-import { authorizationOf } from './authorization.ts';
-import { HttpError } from './errors.ts';
-import type { Exchange } from './exchange.ts';
 import type { RequestContext } from './request-context.ts';
-import { PROBE_AFTER_MS, Unreached, type WorkerCall, WorkerConnections } from './worker-connections.ts';
 import { findWorkers, MAX_TRIED, type ProxyOptions, picked, refuseUnseen, upload, withErrors } from './worker-proxy.ts';
 
 /** Looking for the workers costs more than a pull query, so a list that has worked is kept for this long. */
@@ -29,7 +29,7 @@ const ofListeners = new WeakMap<ProxyOptions, Shared>();
 
 /** `head` is set for a WebSocket request. */
 export async function passSql(exchange: Exchange, context: RequestContext, options: ProxyOptions, head: Buffer | undefined): Promise<void> {
-  const sockets = exchange.path.startsWith('/ws/') ? await import('./sql-socket.ts') : undefined;
+  const sockets = exchange.path.startsWith('/ws/') ? await import('../http-server/sql-socket.ts') : undefined;
   if (sockets !== undefined && head === undefined) throw sockets.needsSocket();
   const shared = ofListeners.get(options) ?? { connections: new WorkerConnections(options.workerTls), kept: undefined };
   ofListeners.set(options, shared);

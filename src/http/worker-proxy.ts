@@ -12,14 +12,14 @@ import { pause } from '../base/pause.ts';
 import { liveWorkers } from '../broker/operations/cluster/workers.ts';
 import { within } from '../broker/time/deadline.ts';
 import { CALLER_HEADER, CONNECT_CALL_MS, PASSIVE_HEADER, WORKER_HEADER } from '../contracts/connect-http.ts';
+import { HttpError } from '../http-server/errors.ts';
+import type { Exchange } from '../http-server/exchange.ts';
+import { nodeHttp } from '../http-server/server.ts';
+import { dial } from '../http-server/worker-connections.ts';
 import { isEncrypted } from '../port/tls.ts';
 import { groupPrincipal, groupsOf } from '../security/groups.ts';
-import { HttpError } from './errors.ts';
-import type { Exchange } from './exchange.ts';
 import type { RequestContext } from './request-context.ts';
-import { nodeHttp } from './server.ts';
 import type { SiteOptions } from './site-options.ts';
-import { dial } from './worker-connections.ts';
 
 export type ProxyOptions = Pick<SiteOptions, 'workerTls' | 'needsWorker'>;
 

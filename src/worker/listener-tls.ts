@@ -4,7 +4,7 @@ import { byIdentity } from '../base/cache.ts';
 import type { Logger } from '../base/environment.ts';
 import { pause } from '../base/pause.ts';
 import type { TlsOptions } from '../client/index.ts';
-import type { WorkerTls } from '../http/worker-connections.ts';
+import type { WorkerTls } from '../http-server/worker-connections.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import type { TlsVersion } from '../platform/tls/ciphers.ts';
 import { type LoadedStores, ListenerTls as Stores } from '../platform/tls/listener.ts';

@@ -4,9 +4,9 @@ import { type ClientHttp2Stream, connect as connectHttp2, constants, createServe
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 import { beforeEach, expect, onTestFinished, test } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
-import { HttpConnections } from '../../src/http/connections.ts';
-import type { HttpReply } from '../../src/http/routes.ts';
-import { MAX_CONNECTIONS } from '../../src/http/server.ts';
+import { HttpConnections } from '../../src/http-server/connections.ts';
+import type { HttpReply } from '../../src/http-server/routes.ts';
+import { MAX_CONNECTIONS } from '../../src/http-server/server.ts';
 
 const MAX_PIPELINED = 32;
 const HOST = '127.0.0.1';

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { BrokerAuthorizer } from '../../src/broker/access/authorization/broker-authorizer.ts';
 import { HttpGuard } from '../../src/http/guard.ts';
 import { Probes } from '../../src/http/probes.ts';
-import type { HttpReply } from '../../src/http/routes.ts';
+import type { HttpReply } from '../../src/http-server/routes.ts';
 import { basic, LoginRig, ORIGIN } from '../broker/access/login-rig.ts';
 import { CLUSTER_SECRET, type InProcess, initialUsers, startInProcess } from '../broker/access/secured-broker.ts';
 import { contextOf } from '../broker/handlers.ts';

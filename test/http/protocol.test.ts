@@ -1,9 +1,9 @@
 /** HTTP on a port shared with other protocols: which requests and callers are served, and how long a connection stays open. */
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
-import { HttpConnections } from '../../src/http/connections.ts';
 import { HttpProtocol } from '../../src/http/protocol.ts';
-import { REQUEST_TIMEOUT_MS } from '../../src/http/server.ts';
+import { HttpConnections } from '../../src/http-server/connections.ts';
+import { REQUEST_TIMEOUT_MS } from '../../src/http-server/server.ts';
 import type { Ports } from '../../src/port/port.ts';
 import { Caller, portWith } from '../port/echo-protocol.ts';
 

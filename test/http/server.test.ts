@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { get } from 'node:http';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { HttpRequest } from '../../src/http/routes.ts';
-import { type HttpServer, serveHttp } from '../../src/http/server.ts';
+import type { HttpRequest } from '../../src/http-server/routes.ts';
+import { type HttpServer, serveHttp } from '../../src/http-server/server.ts';
 
 let server: HttpServer;
 let asked: HttpRequest[];

@@ -1,7 +1,7 @@
 /** What a listener serves besides its probes: allowed origins, logins, and the handling of bad requests. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { loadConfig } from '../../src/broker/config/config.ts';
-import { Exchange } from '../../src/http/exchange.ts';
+import { Exchange } from '../../src/http-server/exchange.ts';
 import { CLUSTER_SECRET, initialUsers } from '../broker/access/secured-broker.ts';
 import { Caller } from '../port/echo-protocol.ts';
 import { basic, startWebCluster, type WebCluster } from './web-cluster.ts';

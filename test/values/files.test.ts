@@ -1,6 +1,6 @@
 /** CSV and XML as people save them. The result is that of the clean file, or the message names the cause. */
 import { describe, expect, test } from 'vitest';
-import { linesOf } from '../../src/http/api/records/lines.ts';
+import { linesOf } from '../../src/http-server/lines.ts';
 import { CsvFile, type CsvOptions } from '../../src/values/csv/file.ts';
 import { toJson } from '../../src/values/json/write.ts';
 import { xmlFormat } from '../../src/values/xml/format.ts';

@@ -5,7 +5,7 @@ import type { WebSocket } from 'ws';
 import type { Caller } from '../../broker/access/caller.ts';
 import type { Login } from '../../broker/access/logins/logins.ts';
 import type { Client } from '../../client/index.ts';
-import type { Exchange } from '../exchange.ts';
+import type { Exchange } from '../../http-server/exchange.ts';
 import type { CallerView, LocalBroker } from './local-broker.ts';
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE';

@@ -3,8 +3,8 @@ import * as v from 'valibot';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { nearest } from '../../base/nearest.ts';
-import { HttpError } from '../errors.ts';
-import type { Exchange } from '../exchange.ts';
+import { HttpError } from '../../http-server/errors.ts';
+import type { Exchange } from '../../http-server/exchange.ts';
 
 /** The media types that are read as JSON. `curl -d` sends the second for any body, and `fetch` sends the third for any string. */
 export const JSON_TYPES = /^(?:application\/(?:[\w.-]+\+)?json|application\/x-www-form-urlencoded|text\/plain|)$/;

@@ -1,6 +1,6 @@
 /** Finds the endpoint of a request. */
 import { FlotillaError } from '../../base/errors.ts';
-import { HttpError } from '../errors.ts';
+import { HttpError } from '../../http-server/errors.ts';
 import type { Endpoint } from './endpoint.ts';
 
 export interface Match {

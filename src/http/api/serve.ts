@@ -1,7 +1,7 @@
 /** Handles one REST API request: finds its endpoint, reads its input, runs it as the caller, and sends the response. */
 import * as v from 'valibot';
 import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
-import type { Exchange } from '../exchange.ts';
+import type { Exchange } from '../../http-server/exchange.ts';
 import type { RequestContext } from '../request-context.ts';
 import { Clients } from './clients.ts';
 import { type ApiRequest, Content, type HttpEndpoint } from './endpoint.ts';

@@ -1,6 +1,6 @@
 /** Runs an endpoint of the API on a WebSocket. */
-import { errorBody } from '../errors.ts';
-import { FAILED, NORMAL, openSocket, sendText } from '../websocket.ts';
+import { errorBody } from '../../http-server/errors.ts';
+import { FAILED, NORMAL, openSocket, sendText } from '../../http-server/websocket.ts';
 import type { ApiRequest, SocketEndpoint } from './endpoint.ts';
 
 export async function serveSocket(endpoint: SocketEndpoint, request: ApiRequest<Record<string, unknown>>, head: Buffer): Promise<void> {

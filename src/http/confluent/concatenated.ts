@@ -1,7 +1,7 @@
 /** A body of JSON objects that follow each other, with or without white space between them. */
 import { FlotillaError } from '../../base/errors.ts';
 import { endOfString, isEscaped } from '../../base/json/scanner.ts';
-import { HttpError } from '../errors.ts';
+import { HttpError } from '../../http-server/errors.ts';
 
 const [QUOTE, OPEN, CLOSE] = [0x22, 0x7b, 0x7d];
 /** White space, and the bytes of a byte order mark. */

@@ -2,6 +2,8 @@
 import { isUtf8 } from 'node:buffer';
 import * as v from 'valibot';
 import { FlotillaError } from '../../base/errors.ts';
+import { confluentErrorBody, HttpError } from '../../http-server/errors.ts';
+import type { Exchange } from '../../http-server/exchange.ts';
 import { type Form, forms } from '../../values/json/forms.ts';
 import { listOf } from '../api/admin/shapes.ts';
 import { Content } from '../api/endpoint.ts';
@@ -11,8 +13,6 @@ import { type Gateway, nextTurn, TimeSlice } from '../api/records/gateway.ts';
 import { MAX_JSON_BYTES } from '../api/records/json-body.ts';
 import { inRounds, isRefusal, type Outcome, senderOf, sizeOf } from '../api/records/sender.ts';
 import { optional } from '../api/records/shapes.ts';
-import { confluentErrorBody, HttpError } from '../errors.ts';
-import type { Exchange } from '../exchange.ts';
 import { objectsOf } from './concatenated.ts';
 import { type ProduceRequest, partReport, produceRequest, type ReadRecord, RecordReader } from './record-reader.ts';
 import { badRequest, clusterEndpoint, toConfluentError, type View } from './resource.ts';

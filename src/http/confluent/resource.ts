@@ -2,9 +2,9 @@
 import * as v from 'valibot';
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
 import type { Admin } from '../../client/index.ts';
+import { HttpError, statusOf } from '../../http-server/errors.ts';
+import type { Exchange } from '../../http-server/exchange.ts';
 import { type Endpoint, endpoint, type HttpEndpoint } from '../api/endpoint.ts';
-import { HttpError, statusOf } from '../errors.ts';
-import type { Exchange } from '../exchange.ts';
 
 export const TAG = 'Confluent REST proxy v3';
 

@@ -5,7 +5,7 @@ import { abortable } from '../../base/abort.ts';
 import { fromBase64 } from '../../base/base64.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Client, SaslOptions } from '../../client/index.ts';
-import { HttpError } from '../../http/errors.ts';
+import { HttpError } from '../../http-server/errors.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
 import { ANONYMOUS, userPrincipal } from '../../security/principal.ts';
 import { type PrincipalMapper, principalMapper } from '../../security/principal-mapping.ts';

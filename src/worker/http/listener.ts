@@ -1,9 +1,9 @@
 /** A worker's port: Kafka Connect's REST API, ksqlDB's, probes and metrics, by HTTP/1.1 and HTTP/2. */
 import { performServerHandshake } from 'node:http2';
 import type { Socket } from 'node:net';
-import { HttpConnections } from '../../http/connections.ts';
-import { METHODS } from '../../http/routes.ts';
-import { PROBE_AFTER_MS } from '../../http/worker-connections.ts';
+import { HttpConnections } from '../../http-server/connections.ts';
+import { METHODS } from '../../http-server/routes.ts';
+import { PROBE_AFTER_MS } from '../../http-server/worker-connections.ts';
 import { openPorts } from '../../port/port.ts';
 import { beginsWith, type Protocol } from '../../port/protocol.ts';
 import { refuseInHttp } from '../../port/refusal.ts';

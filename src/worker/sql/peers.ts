@@ -4,7 +4,7 @@ import { text } from 'node:stream/consumers';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { CALLER_HEADER } from '../../contracts/connect-http.ts';
 import type { SqlFailure } from '../../contracts/sql-http.ts';
-import { type WorkerCall, WorkerConnections, type WorkerTls } from '../../http/worker-connections.ts';
+import { type WorkerCall, WorkerConnections, type WorkerTls } from '../../http-server/worker-connections.ts';
 import { certificateSubjectOf } from '../../port/tls.ts';
 import type { Owner } from '../../sql/catalog/catalog.ts';
 import type { SqlEngine } from '../../sql/cluster/engine.ts';

@@ -7,9 +7,9 @@ import type { Connectors } from '../../connect/cluster/connectors.ts';
 import type { Inspector } from '../../connect/task/inspector.ts';
 import { CALLER_HEADER, WORKER_HEADER } from '../../contracts/connect-http.ts';
 import { SQL_STALL_MS } from '../../contracts/sql-http.ts';
-import { linesOf } from '../../http/api/records/lines.ts';
-import type { Exchange } from '../../http/exchange.ts';
-import type { WorkerTls } from '../../http/worker-connections.ts';
+import type { Exchange } from '../../http-server/exchange.ts';
+import { linesOf } from '../../http-server/lines.ts';
+import type { WorkerTls } from '../../http-server/worker-connections.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 import { nodeEnvironment as environment } from '../../platform/environment.ts';
 import { QueryHeap } from '../../platform/process/query-heap.ts';
@@ -97,7 +97,7 @@ export class RunningSql {
 
   async #answer(exchange: Exchange, caller: Owner, head: Buffer | undefined): Promise<void> {
     const { method, path, search, request, signal } = exchange;
-    const sockets = path.startsWith('/ws/') ? await import('../../http/sql-socket.ts') : undefined;
+    const sockets = path.startsWith('/ws/') ? await import('../../http-server/sql-socket.ts') : undefined;
     // A broker holds its client's WebSocket, and asks for the lines.
     if (sockets !== undefined && head === undefined && !(CALLER_HEADER in request.headers)) throw sockets.needsSocket();
     const isSocket = sockets !== undefined && head !== undefined;

@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CsvRecords } from '../../../src/http/api/records/csv.ts';
-import { linesOf } from '../../../src/http/api/records/lines.ts';
+import { linesOf } from '../../../src/http-server/lines.ts';
 import { SEED } from '../../seeds.ts';
 
 const runs = { seed: SEED, numRuns: Number(process.env['RUNS'] ?? 50) };

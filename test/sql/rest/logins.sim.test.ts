@@ -2,7 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import { abortable } from '../../../src/base/abort.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import type { Exchange } from '../../../src/http/exchange.ts';
+import type { Exchange } from '../../../src/http-server/exchange.ts';
 import { RunningSql } from '../../../src/worker/sql/running.ts';
 import { ORDERS, type Site, sleep, withSite } from './site.ts';
 

@@ -4,7 +4,7 @@
  */
 import { FlotillaError } from '../../../base/errors.ts';
 import type { Client } from '../../../client/index.ts';
-import { type ErrorBody, errorBody } from '../../errors.ts';
+import { type ErrorBody, errorBody } from '../../../http-server/errors.ts';
 import type { LocalBroker } from '../local-broker.ts';
 import type { FeedRequest } from './feed.ts';
 import { eventLoopBusyMs, type Sample, Sampler, type SamplerContext } from './sampler.ts';

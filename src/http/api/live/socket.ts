@@ -2,7 +2,7 @@
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/format-value.ts';
-import { errorBody } from '../../errors.ts';
+import { errorBody } from '../../../http-server/errors.ts';
 import { type ApiRequest, type ApiSocket, socketEndpoint } from '../endpoint.ts';
 import { checked, parseJson } from '../input.ts';
 import { feeds } from './feeds.ts';

@@ -1,7 +1,7 @@
 /** The records of a search as a file. */
 import { FlotillaError } from '../../../base/errors.ts';
 import type { ConsumerRecord } from '../../../client/index.ts';
-import { HttpError } from '../../errors.ts';
+import { HttpError } from '../../../http-server/errors.ts';
 import { Content } from '../endpoint.ts';
 import { CSV_HEAD, csvLine } from './csv.ts';
 import { bufferOf, textOf } from './decoding.ts';

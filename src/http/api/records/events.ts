@@ -1,5 +1,5 @@
 /** Server-sent events. */
-import { errorBody } from '../../errors.ts';
+import { errorBody } from '../../../http-server/errors.ts';
 import { Content } from '../endpoint.ts';
 import type { Gateway } from './gateway.ts';
 

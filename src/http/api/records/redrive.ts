@@ -4,7 +4,7 @@ import { quoted, shellWord } from '../../../base/format-value.ts';
 import { isTopicName } from '../../../base/group-name.ts';
 import { toFlotillaError } from '../../../broker/operations/failures.ts';
 import type { ConsumerRecord } from '../../../client/index.ts';
-import { HttpError, statusOf } from '../../errors.ts';
+import { HttpError, statusOf } from '../../../http-server/errors.ts';
 import { writeCursor } from './cursor.ts';
 import { extentOf, type Span, spansAhead } from './extent.ts';
 import type { Gateway } from './gateway.ts';

@@ -1,6 +1,6 @@
 /** A body of any length, line by line. */
 import { isUtf8 } from 'node:buffer';
-import { FlotillaError } from '../../../base/errors.ts';
+import { FlotillaError } from '../base/errors.ts';
 
 const MAX_LINE_BYTES = 4 * 1024 * 1024;
 const [LINE_FEED, CARRIAGE_RETURN] = [0x0a, 0x0d];
