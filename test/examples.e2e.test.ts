@@ -3,11 +3,11 @@
  * loaded, because a separate process would add a second to each. A few run in their own process, as users would run them.
  */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { connect } from '../src/client/index.ts';
 import { DevCluster } from './dev-cluster.ts';
+import { tutorialProgram } from './tutorial.ts';
 
 const root = join(import.meta.dirname, '..');
 let cluster: DevCluster;
@@ -194,22 +194,15 @@ test('tail prints only new records, until it is interrupted', async () => {
   expect(stderr).toContain('3 records');
 });
 
-/** Returns a program from the tutorial, with the addresses of this test's brokers. */
-function ofTutorial(language: string): string {
-  const page = readFileSync(join(root, 'docs/tutorial.md'), 'utf8');
-  const program = page.split(`\`\`\`${language}\n`)[1]?.split('```')[0] ?? 'throw new Error("none")';
-  const addresses = cluster.bootstrap.split(',');
-  return program.replaceAll(/127\.0\.0\.1:710([123])/g, (_, broker) => addresses[broker - 1]!);
-}
-
 test("the tutorial's program runs unchanged", async () => {
-  const { code, stdout, stderr } = await start(['--input-type=module-typescript', '--eval', ofTutorial('ts')]).ended;
+  const program = tutorialProgram('parcels.ts', cluster.bootstrap);
+  const { code, stdout, stderr } = await start(['--input-type=module-typescript', '--eval', program]).ended;
   expect(code, stderr).toBe(0);
   expect(stdout).toBe('10000 acknowledged\n10000 read, each parcel in order\n');
 });
 
 test("the tutorial's program with a Kafka client runs unchanged", async () => {
-  const { child, said, ended } = start(['--input-type=module', '--eval', ofTutorial('js')]);
+  const { child, said, ended } = start(['--input-type=module', '--eval', tutorialProgram('returns.mjs', cluster.bootstrap)]);
   await said('parcel 7 came back');
   child.kill();
   await ended;
