@@ -3,7 +3,7 @@
  * broker's first call loads the survey and reads the workers' topics.
  *
  *   --connectors N   file sinks (default 100)
- *   --queries N      lasting queries (default 100)
+ *   --queries N      persistent queries (default 100)
  *   --calls N        later calls, too far apart to share a result (default 10)
  *   --smoke          use small sizes to check that it works; the figures mean nothing
  *   --json           print one object at the end

@@ -2,7 +2,7 @@
  * `npx node bench/sql/main.ts` measures SQL on one worker and three brokers. It reads /proc, so it needs Linux. bench/README.md describes
  * the method.
  *
- *   --only rates       the rates of four lasting queries, as shares of the same topologies written with `flotilla/streams`
+ *   --only rates       the rates of four persistent queries, as shares of the same topologies written with `flotilla/streams`
  *   --only scan        a query that filters and counts JSON records of 200 bytes, declared and undeclared
  *   --only memory      how far a worker grows before it refuses a query that is past its memory limit
  *   --only pull        the rate and the latency of pull queries by key
@@ -138,7 +138,7 @@ async function runByHand(load: Load, name: string): Promise<Rates> {
   const pathOf = (folder: string) => join(import.meta.dirname, `../../src/${folder}/index.ts`);
   const options: InstanceOptions = {
     ...{ modules: [pathOf('client'), pathOf('streams')], bootstrap: cluster.bootstrap, directory: directory.join('instance') },
-    ...{ load, name, input: 'orders', records: -1, memory: `${DEFAULT_LIMITS.lastingMemoryBytes >> 20}MiB` },
+    ...{ load, name, input: 'orders', records: -1, memory: `${DEFAULT_LIMITS.persistentMemoryBytes >> 20}MiB` },
   };
   const older = await groups();
   const child = fork(join(import.meta.dirname, '../streams/instance.ts'), [JSON.stringify(options)], {

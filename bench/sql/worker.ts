@@ -45,7 +45,7 @@ export class SqlWorker implements AsyncDisposable {
     await this.#post('/connectors', { name, config });
   }
 
-  /** Returns the rows of a query that ends. */
+  /** Returns the rows of a pull query. */
   async query(sql: string): Promise<unknown[]> {
     const [, ...rows] = (await this.#post('/query-stream', { sql })).trim().split('\n');
     return rows.map((row) => JSON.parse(row));

@@ -377,7 +377,7 @@ export interface SqlCatalog {
     /** Such as `(STRING, INTEGER) => STRING`. */
     readonly signatures: readonly string[];
   }[];
-  /** The lasting queries. */
+  /** The persistent queries. */
   readonly queries: readonly {
     readonly id: string;
     readonly statement: string;

@@ -91,7 +91,7 @@ function sqlSettings({ keys }: WorkerConfig): Pick<SqlOptions, 'directory' | 'li
     openQueries: keys['flotilla.sql.max.open.queries'],
     memoryBytes: (keys['flotilla.sql.open.memory.mb'] ?? openMemoryMib(getHeapStatistics().heap_size_limit)) * MIB,
     queryMemoryBytes: keys['flotilla.sql.query.memory.mb'] * MIB,
-    lastingMemoryBytes: keys['flotilla.sql.lasting.memory.mb'] * MIB,
+    persistentMemoryBytes: keys['flotilla.sql.lasting.memory.mb'] * MIB,
   };
   const processingLog = {
     topic: keys['ksql.logging.processing.topic.name'],

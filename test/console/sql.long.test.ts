@@ -219,7 +219,7 @@ test('variables last for the page, and other answers are readable', async () => 
   await tab.check('sql-answers');
 });
 
-test('a user follows a lasting query in the graph, and pauses, resumes and terminates it', async () => {
+test('a user follows a persistent query in the graph, and pauses, resumes and terminates it', async () => {
   writeFileSync(dev.directory.join('lines.txt'), '{"level": "error"}\nno JSON\n{"level": "info"}\n');
   await using tab = await openPage();
   const { user, page } = tab;
@@ -263,7 +263,7 @@ CREATE TABLE levels AS SELECT level, COUNT(*) AS n FROM logs GROUP BY level;`);
   await user.press(`Terminate ${id}`);
   await user.fill({ [`Type ${id} to confirm`]: id });
   await user.confirm('Terminate');
-  await user.sees('No lasting queries.');
+  await user.sees('No persistent queries.');
   await user.follow('Editor');
   await user.run('SELECT * FROM levels;');
   expect(await user.latest.locator('.notice.warn').first().innerText()).toContain('terminated');

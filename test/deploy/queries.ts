@@ -12,7 +12,7 @@ type Flotilla = (...args: string[]) => Promise<string>;
 
 const WORDS = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'];
 
-/** Writes each word once more, and waits until a lasting query has counted each that often. The first call creates the query. */
+/** Writes each word once more, and waits until a persistent query has counted each that often. The first call creates the query. */
 export async function expectWordsCounted(flotilla: Flotilla, times: number): Promise<void> {
   const script = `SET 'auto.offset.reset' = 'earliest';
     CREATE STREAM IF NOT EXISTS words (word STRING) WITH (KAFKA_TOPIC = 'words', VALUE_FORMAT = 'AVRO', PARTITIONS = 4);

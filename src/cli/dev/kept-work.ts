@@ -1,4 +1,4 @@
-/** Whether the kept data of `flotilla dev` has connectors or lasting queries, which must run again without any call. */
+/** Whether the kept data of `flotilla dev` has connectors or persistent queries, which must run again without any call. */
 
 import { type Access, CompactedLog } from '../../admin/compacted-log.ts';
 import { silentLogger } from '../../base/environment.ts';

@@ -18,7 +18,7 @@ const HINTS: Readonly<Record<string, string>> = {
 
 /** Says why the file lacks rows of the result, if it does. */
 function gapOf({ state }: Outcome, { kind, isCut, shown }: Rows): string | undefined {
-  const kept = `the ${kind === 'finite' ? 'first' : 'newest'} ${plural(shown.length, 'row')}`;
+  const kept = `the ${kind === 'pull' ? 'first' : 'newest'} ${plural(shown.length, 'row')}`;
   if (isCut) return `The file has only ${kept}. To get all, run the query with \`flotilla sql --format csv\``;
   return state === 'done' ? undefined : 'The query has not reached its end, so the file has only the rows so far';
 }

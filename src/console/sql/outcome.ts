@@ -24,7 +24,7 @@ export function OutcomeCard({ outcome, isFromBeginning }: { readonly outcome: Ou
   const [view, setView] = useState('table');
   const hasRows = rows !== undefined && rows.shown.length > 0;
   const figures = [rows && sizeOf(rows), elapsedMs !== undefined && duration(Math.max(1, elapsedMs))].filter(Boolean).join(' · ');
-  const isWaiting = state === 'running' && rows?.kind !== 'finite';
+  const isWaiting = state === 'running' && rows?.kind !== 'pull';
   const advice = isWaiting && !isFromBeginning ? 'To see earlier rows too, run it with "From the beginning".' : undefined;
   return h(
     'section',
@@ -46,7 +46,7 @@ export function OutcomeCard({ outcome, isFromBeginning }: { readonly outcome: Ou
     summary &&
       summary.failedRows > 0 &&
       h(Notice, { tone: 'warn' }, h('strong', null, `${plural(summary.failedRows, 'row')} failed.`), visible(summary.firstFailure ?? '')),
-    rows?.kind === 'finite' &&
+    rows?.kind === 'pull' &&
       rows.isCut &&
       h(Notice, { tone: 'warn' }, 'The query has more rows than the page keeps. Narrow it with WHERE.'),
     entities?.map(answerOf),
@@ -59,7 +59,7 @@ function sizeOf({ kind, shown, received, isCut }: Rows): string {
   const size = plural(shown.length, 'row');
   if (kind === 'table') return `${isCut ? 'the newest ' : ''}${size} from ${plural(received, 'change')}`;
   if (!isCut) return size;
-  return kind === 'finite' ? `the first ${size}` : `the newest ${count(shown.length)} of ${plural(received, 'row')}`;
+  return kind === 'pull' ? `the first ${size}` : `the newest ${count(shown.length)} of ${plural(received, 'row')}`;
 }
 
 function tableOf({ columns, shown }: Rows) {

@@ -1,4 +1,4 @@
-/** The list of lasting queries, and pausing, resuming and terminating one. */
+/** The list of persistent queries, and pausing, resuming and terminating one. */
 import { h } from 'preact';
 import type { QueryState, SqlCatalog } from '../../contracts/sql-http.ts';
 import { nameText } from '../../sql/syntax/names.ts';
@@ -89,7 +89,7 @@ const columns: readonly Column<Query>[] = [
 export function Queries({ catalog }: { readonly catalog: SqlCatalog }) {
   const empty = h(
     Empty,
-    { title: 'No lasting queries.' },
+    { title: 'No persistent queries.' },
     'CREATE STREAM … AS SELECT, CREATE TABLE … AS SELECT and INSERT INTO … SELECT start one.',
   );
   return h(

@@ -55,10 +55,10 @@ function lines({ columns, shown }: Rows, plot: Plot) {
   ];
 }
 
-/** A query that ends may have ORDER BY, so its bars keep their order. */
+/** A pull query may have ORDER BY, so its bars keep their order. */
 function bars({ columns, shown, kind }: Rows, plot: Plot) {
   const all = barsOf(shown, plot);
-  const drawn = (kind === 'finite' ? all : all.sort((a, b) => b.value - a.value)).slice(0, MAX_BARS);
+  const drawn = (kind === 'pull' ? all : all.sort((a, b) => b.value - a.value)).slice(0, MAX_BARS);
   const values = drawn.map(({ value }) => value);
   const [least, most] = [Math.min(0, ...values), Math.max(0, ...values)];
   const share = (value: number) => (100 * value) / (most - least || 1);
@@ -76,6 +76,6 @@ function bars({ columns, shown, kind }: Rows, plot: Plot) {
   const caption = plot.value === NONE ? 'Number of rows' : `${isSum ? 'Sum of ' : ''}${columns[plot.value]?.name}`;
   return [
     h('figure', { class: 'bars' }, h('figcaption', null, caption), h('ul', { 'aria-label': 'Bars' }, items)),
-    all.length > MAX_BARS && h('small', null, `The ${kind === 'finite' ? 'first' : 'largest'} ${MAX_BARS} of ${count(all.length)} bars.`),
+    all.length > MAX_BARS && h('small', null, `The ${kind === 'pull' ? 'first' : 'largest'} ${MAX_BARS} of ${count(all.length)} bars.`),
   ];
 }

@@ -40,11 +40,11 @@ export const textOf = (cell: string): string => (cell.startsWith('"') ? JSON.par
 export class Rows {
   readonly columns: readonly ResultColumn[];
   /**
-   *   finite   keeps the first rows, in their order
+   *   pull     keeps the first rows, in their order
    *   stream   keeps the newest, and shows them first
    *   table    keeps one for each key, in the order in which the keys came, and drops those unchanged for longest
    */
-  readonly kind: 'finite' | 'stream' | 'table';
+  readonly kind: 'pull' | 'stream' | 'table';
   /** All rows and deletions so far. */
   received = 0;
   /** Whether rows were left out for lack of room. */
@@ -59,7 +59,7 @@ export class Rows {
   constructor({ columnNames, columnTypes, keyColumns, isTable, isPush }: Omit<QueryHeader, 'queryId'>) {
     this.columns = columnNames.map((name, at) => ({ name, type: columnTypes[at] ?? '', isKey: keyColumns?.includes(name) ?? false }));
     this.#keys = keyColumns?.map((name) => columnNames.indexOf(name)) ?? [];
-    this.kind = !isPush ? 'finite' : isTable && keyColumns !== undefined ? 'table' : 'stream';
+    this.kind = !isPush ? 'pull' : isTable && keyColumns !== undefined ? 'table' : 'stream';
   }
 
   /** It stays the same array until the rows change. */
@@ -73,11 +73,11 @@ export class Rows {
     for (const line of lines) {
       const isTombstone = line.startsWith('{');
       if (this.kind === 'table') this.#update(isTombstone ? (membersOf(line).get('tombstone') ?? '[]') : line, isTombstone);
-      else if (this.kind === 'finite' && (this.#rows.size === MAX_ROWS || this.#chars > MAX_CHARS)) this.isCut = true;
+      else if (this.kind === 'pull' && (this.#rows.size === MAX_ROWS || this.#chars > MAX_CHARS)) this.isCut = true;
       else if (!isTombstone) this.#put(new Row(this.received, line));
       this.received++;
     }
-    if (this.kind !== 'finite') this.#dropOldest();
+    if (this.kind !== 'pull') this.#dropOldest();
     if (lines.length > 0) this.#shown = undefined;
   }
 

@@ -128,7 +128,7 @@ export class Runner {
     for await (const lines of queryLines({ sql, properties, ...this.#carried }, signal)) {
       if (kind === 'print') readPrinted(lines, outcome);
       else readLines(lines, outcome);
-      if (outcome.rows?.kind === 'finite' && outcome.rows.isCut) return;
+      if (outcome.rows?.kind === 'pull' && outcome.rows.isCut) return;
       this.#timer ??= setTimeout(() => this.#redraw(), REDRAW_MS);
     }
   }

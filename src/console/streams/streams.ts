@@ -47,7 +47,7 @@ export function StreamsPage() {
       const link = h('a', { href: href(['sql'], { tab: 'queries' }) }, 'the SQL page');
       return [
         h(Table<StreamsSummary>, { label: 'applications', rows, columns: applicationColumns, keyOf: ({ name }) => name, empty }),
-        rows.length < applications.length && h('p', { class: 'muted' }, 'Lasting SQL queries are listed on ', link, '.'),
+        rows.length < applications.length && h('p', { class: 'muted' }, 'Persistent SQL queries are listed on ', link, '.'),
       ];
     }),
   );

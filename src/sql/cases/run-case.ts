@@ -5,7 +5,7 @@ import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { MemoryRun, type Written } from '../../streams/memory-run.ts';
 import type { Loader } from '../../streams/topology/node.ts';
 import { loaderOf } from '../../streams/topology/plan.ts';
-import { Catalog, type Entry, type LastingQuery } from '../catalog/catalog.ts';
+import { Catalog, type Entry, type PersistentQuery } from '../catalog/catalog.ts';
 import { columnsIn, layoutOf, type Source } from '../catalog/source.ts';
 import { explained, SqlError } from '../errors.ts';
 import type { Functions, Host } from '../functions/definition.ts';
@@ -133,7 +133,7 @@ class CaseRun {
     if (deletedTopic !== undefined) await this.#topics.delete(deletedTopic);
   }
 
-  async #start({ plan, application }: LastingQuery): Promise<Running> {
+  async #start({ plan, application }: PersistentQuery): Promise<Running> {
     const { definition } = await buildTopology(plan, { ...this.#options, application, registry: this.#topics.registry });
     const written = (record: Written) => {
       this.#queue.push({

@@ -1,5 +1,5 @@
 /**
- * All streams, tables, types and lasting queries. The catalog is a map from keys to JSON, so a compacted topic can hold it:
+ * All streams, tables, types and persistent queries. The catalog is a map from keys to JSON, so a compacted topic can hold it:
  *
  *   source/NAME   { version: 1, source }: see `fenced`
  *   type/NAME     { version: 1, type, owner }: earlier releases stored no owner
@@ -20,7 +20,7 @@ import type { Source } from './source.ts';
 
 export type Owner = Caller;
 
-export interface LastingQuery {
+export interface PersistentQuery {
   readonly id: string;
   readonly statement: string;
   /** The stream or table that it writes, or the source table that it keeps. */
@@ -47,7 +47,7 @@ type StoredSource = Source & { readonly actualTopic?: string; readonly topicWith
 export type Entry = { readonly version: 1 } & (
   | { readonly source: StoredSource }
   | { readonly type: SqlType; readonly owner?: string | undefined }
-  | { readonly query: LastingQuery }
+  | { readonly query: PersistentQuery }
   | { readonly queries: number }
 );
 
@@ -57,7 +57,7 @@ export type Edit = readonly [key: string, entry: Entry | null];
 export const edits = {
   source: (name: string, source: Source | null): Edit => [`source/${name}`, source && { version: 1, source: fenced(source) }],
   type: (name: string, type: SqlType | null, owner?: string): Edit => [`type/${name}`, type && { version: 1, type, owner }],
-  query: (id: string, query: LastingQuery | null): Edit => [`query/${id}`, query && { version: 1, query: storedOf(query) }],
+  query: (id: string, query: PersistentQuery | null): Edit => [`query/${id}`, query && { version: 1, query: storedOf(query) }],
   counter: (queries: number): Edit => ['counter', { version: 1, queries }],
 };
 
@@ -76,7 +76,7 @@ const unfenced = byIdentity((stored: StoredSource): Source => {
   return actualTopic === undefined ? stored : { ...source, topic: actualTopic };
 });
 
-function storedOf(query: LastingQuery): LastingQuery {
+function storedOf(query: PersistentQuery): PersistentQuery {
   const { stamp, ...owner } = query.owner;
   return { ...query, owner, stampedOwner: stamp === undefined ? undefined : query.owner };
 }
@@ -87,7 +87,7 @@ export class Catalog {
   readonly types = new Map<string, SqlType>();
   readonly typeOwners = new Map<string, string | undefined>();
   /** In the order of their creation. */
-  readonly queries = new Map<string, LastingQuery>();
+  readonly queries = new Map<string, PersistentQuery>();
   readonly queryCount: number = 0;
 
   constructor(entries: Iterable<readonly [string, Entry]>) {
@@ -109,26 +109,26 @@ export class Catalog {
   }
 
   /** @throws SqlError */
-  query(id: Name): LastingQuery {
+  query(id: Name): PersistentQuery {
     const query = this.findQuery(id.name);
     if (query !== undefined) return query;
     throw new SqlError(`There is no query ${id.name}.${suggestion(id.name, this.queries.keys()) || ' SHOW QUERIES lists them.'}`, id);
   }
 
-  findQuery(id: string): LastingQuery | undefined {
+  findQuery(id: string): PersistentQuery | undefined {
     return this.queries.get(id) ?? [...this.queries.values()].find((each) => each.id.toUpperCase() === id);
   }
 
   /** The query that CREATE has started for a source, unless it was terminated. */
-  creatorOf(name: string): LastingQuery | undefined {
+  creatorOf(name: string): PersistentQuery | undefined {
     return this.writersOf(name).find(({ isInsert }) => !isInsert);
   }
 
-  writersOf(name: string): LastingQuery[] {
+  writersOf(name: string): PersistentQuery[] {
     return [...this.queries.values()].filter(({ target }) => target === name);
   }
 
-  readersOf(name: string): LastingQuery[] {
+  readersOf(name: string): PersistentQuery[] {
     return [...this.queries.values()].filter(({ sources }) => sources.includes(name));
   }
 }

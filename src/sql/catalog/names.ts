@@ -2,7 +2,7 @@
 
 /** Whoever changes the catalog takes this transactional id, and so fences any other writer. */
 export const CATALOG_WRITER = '__flotilla_sql_catalog';
-/** Begins the names of the lasting queries' applications, and so of their topics, groups and folders. */
+/** Begins the names of the persistent queries' applications, and so of their topics, groups and folders. */
 export const APPLICATION_PREFIX = '__flotilla_sql_query_';
 
 /** `number` is the catalog's count of queries. An attempt that failed may have left offsets under it, so the name has a random part. */

@@ -35,11 +35,11 @@ export interface Batch {
 export interface OpenQuery {
   readonly id: string;
   /**
-   * `finite` ends by itself. `print` has the columns ROWTIME (BIGINT), ROWPARTITION (INTEGER), ROWOFFSET (BIGINT), KEY and VALUE (STRING,
+   * `pull` ends by itself. `print` has the columns ROWTIME (BIGINT), ROWPARTITION (INTEGER), ROWOFFSET (BIGINT), KEY and VALUE (STRING,
    * null for null).
    */
-  readonly kind: 'finite' | 'push' | 'print';
-  /** A finite query marks the key columns of its one source. */
+  readonly kind: 'pull' | 'push' | 'print';
+  /** A pull query marks the key columns of its one source. */
   readonly columns: readonly (Column & { readonly isKey?: boolean })[];
   /** For each column of a push query's key, and for its window, the indexes of the columns that show it. */
   readonly keyPlaces?: readonly (readonly number[])[] | undefined;
@@ -116,7 +116,7 @@ export interface WorkerListing {
 
 /** Of this worker alone. */
 export interface EngineMetrics {
-  readonly lasting: readonly (Pick<QueryStatus, 'id' | 'state' | 'lag' | 'records' | 'failed' | 'late' | 'lost'> & {
+  readonly persistent: readonly (Pick<QueryStatus, 'id' | 'state' | 'lag' | 'records' | 'failed' | 'late' | 'lost'> & {
     readonly tasks: number;
   })[];
   readonly open: Readonly<Record<OpenQuery['kind'], number>>;

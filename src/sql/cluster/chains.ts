@@ -1,11 +1,11 @@
 /** What a query must know of the persistent queries that write its topics. */
 import { windowTimeUse } from '../../streams/dsl/aggregates.ts';
 import { joinTimeUse } from '../../streams/dsl/joins.ts';
-import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
+import type { Catalog, PersistentQuery } from '../catalog/catalog.ts';
 import { inputsOf, type Step, sourcesOf } from '../plan/steps.ts';
 import { windowsOf } from '../topology/aggregates.ts';
 
-function writersOfTopic({ queries }: Catalog, topic: string): LastingQuery[] {
+function writersOfTopic({ queries }: Catalog, topic: string): PersistentQuery[] {
   return [...queries.values()].filter(({ plan }) => plan.sink?.topic === topic);
 }
 
@@ -14,7 +14,7 @@ function writersOfTopic({ queries }: Catalog, topic: string): LastingQuery[] {
  * the queries of a loop would wait for each other.
  */
 export function upstreamOf(catalog: Catalog, topic: string, reader?: string): string[] {
-  const seen = new Set<LastingQuery>();
+  const seen = new Set<PersistentQuery>();
   const before = (written: string): string[] =>
     writersOfTopic(catalog, written).flatMap((query) => {
       if (seen.has(query)) return [];

@@ -1,7 +1,7 @@
 /** Runs a statement that changes the catalog, with what must come before and after its edits. */
 import { membersOf } from '../../admin/streams.ts';
 import { pause } from '../../base/pause.ts';
-import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
+import type { Catalog, PersistentQuery } from '../catalog/catalog.ts';
 import { type Changing, changeOf } from '../statements/change.ts';
 import type { Change, Context } from '../statements/context.ts';
 import { placed } from '../statements/storage.ts';
@@ -58,7 +58,7 @@ async function skipToEnd(topics: ClusterTopics, { edits, skippedTopics = [] }: C
   await client.admin.groups.resetOffsets(query.application, offsets.flat(), { signal });
 }
 
-function outdatedBy({ edits }: Change, catalog: Catalog): LastingQuery[] {
+function outdatedBy({ edits }: Change, catalog: Catalog): PersistentQuery[] {
   const next = new Map(edits);
   return [...catalog.queries.values()].filter(({ id, revision }) => {
     const entry = next.get(`query/${id}`);
@@ -66,8 +66,8 @@ function outdatedBy({ edits }: Change, catalog: Catalog): LastingQuery[] {
   });
 }
 
-async function instancesOf({ client }: Site, queries: readonly LastingQuery[], signal: AbortSignal): Promise<Instances> {
-  const idsOf = async ({ application }: LastingQuery) => {
+async function instancesOf({ client }: Site, queries: readonly PersistentQuery[], signal: AbortSignal): Promise<Instances> {
+  const idsOf = async ({ application }: PersistentQuery) => {
     const members = await membersOf(client, application, signal);
     return [application, new Set(members.map(({ clientId }) => clientId))] as const;
   };

@@ -10,9 +10,9 @@ import type { QueryOwner } from '../../contracts/sql-http.ts';
 import { INCIDENTS_TOPIC } from '../../contracts/sql-state.ts';
 import type { QueryRequest, QueryResponse } from '../../streams/query/wire.ts';
 import { Wakeup } from '../../streams/runtime/wakeup.ts';
-import type { LastingQuery } from '../catalog/catalog.ts';
+import type { PersistentQuery } from '../catalog/catalog.ts';
 import { SqlError } from '../errors.ts';
-import { deleteRows, planFinite } from '../pull/query.ts';
+import { deleteRows, planPull } from '../pull/query.ts';
 import { isChanging } from '../statements/change.ts';
 import type { Context } from '../statements/context.ts';
 import { insertValues, openInsert } from '../statements/insert.ts';
@@ -37,10 +37,10 @@ import { Lookups } from './lookups.ts';
 import { OpenQueries, type Prepared, type Slot } from './open-queries.ts';
 import { type EngineOptions, type Site, siteOf, workerIdOf } from './options.ts';
 import { ownerChange } from './owners.ts';
-import { LastingQueries } from './persistent.ts';
+import { PersistentQueries } from './persistent.ts';
 import { preparePrint } from './print.ts';
 import { ProcessingLog } from './processing-log.ts';
-import { dataOf, isPull, prepareFinite } from './pull.ts';
+import { dataOf, preparePull, readsOnlyState } from './pull.ts';
 import { preparePush } from './push.ts';
 import { statusesOf } from './statuses.ts';
 import { CallerTopics, ClusterTopics } from './topics.ts';
@@ -56,7 +56,7 @@ interface Parts {
   readonly catalogLog: CatalogLog;
   readonly failures: FailureLog;
   readonly incidents: LateLog<IncidentEntry>;
-  readonly lasting: LastingQueries;
+  readonly persistent: PersistentQueries;
   readonly processingLog: ProcessingLog;
   readonly warnings: SourceWarnings;
   readonly topics: ClusterTopics;
@@ -71,7 +71,7 @@ export class SqlEngine {
   readonly #background: Promise<unknown>;
   readonly #totals = { statements: 0, rowsInserted: 0 };
 
-  /** Reads the catalog and begins to run its lasting queries. It creates no topic. */
+  /** Reads the catalog and begins to run its persistent queries. It creates no topic. */
   static async start(options: EngineOptions): Promise<SqlEngine> {
     const closing = new AbortController();
     const site = siteOf(options, closing.signal);
@@ -87,9 +87,9 @@ export class SqlEngine {
     const wakeup = new Wakeup(site.environment);
     const failures = new FailureLog(site);
     const processingLog = new ProcessingLog(site, catalogLog);
-    const lasting = new LastingQueries({ site, catalogLog, failures, processingLog }, wakeup.wake);
+    const persistent = new PersistentQueries({ site, catalogLog, failures, processingLog }, wakeup.wake);
     this.workerId = site.workerId;
-    const logs = { site, catalogLog, failures, incidents, lasting, processingLog };
+    const logs = { site, catalogLog, failures, incidents, persistent, processingLog };
     this.#parts = { ...logs, warnings: new SourceWarnings(logs), topics: new ClusterTopics(site) };
     this.#open = new OpenQueries(site);
     this.#lookups = new Lookups(this.#parts, this.#open);
@@ -100,7 +100,7 @@ export class SqlEngine {
       if ([...known.queries.keys()].some((id) => !catalog.queries.has(id))) wakeup.wake();
       known = catalog;
       if (catalogLog.exists) failures.created();
-      lasting.reconcile();
+      persistent.reconcile();
     };
     catalogLog.watch(changed);
     changed();
@@ -108,12 +108,12 @@ export class SqlEngine {
     this.#background = Promise.all([...following, processingLog.run(), keepUp(this.#parts, wakeup)]);
   }
 
-  /** Ends the open queries, and hands the lasting ones over to the other workers. It does not close the client. */
+  /** Ends the open queries, and hands the persistent ones over to the other workers. It does not close the client. */
   async close(): Promise<void> {
-    const { lasting, failures, topics } = this.#parts;
+    const { persistent, failures, topics } = this.#parts;
     this.#closing.abort(new FlotillaError('CLOSED', 'The worker is stopping. Call again, to reach another one.'));
-    lasting.reconcile();
-    await Promise.all([this.#background, ...Array.from(lasting.runners.values(), ({ ended }) => ended)]);
+    persistent.reconcile();
+    await Promise.all([this.#background, ...Array.from(persistent.runners.values(), ({ ended }) => ended)]);
     await Promise.all([failures.close(), topics.producer.close({ deadlineMs: 1_000 }).catch(() => {})]);
   }
 
@@ -147,11 +147,11 @@ export class SqlEngine {
   /** A push query sees every record that is written after this resolves. @throws as `execute`, and THROTTLING_QUOTA_EXCEEDED */
   async query(statement: StatementOf<'query' | 'print'>, call: Call): Promise<OpenQuery> {
     const { catalogLog, topics } = this.#parts;
-    const kind = statement.kind === 'print' ? 'print' : statement.query.emit === undefined ? 'finite' : 'push';
+    const kind = statement.kind === 'print' ? 'print' : statement.query.emit === undefined ? 'pull' : 'push';
     return this.#open.open(kind, statement.text, call, async (slot) => {
       const own = { ...call, signal: slot.signal };
       if (statement.kind === 'print') return preparePrint(statement, this.#contextOf(own), topics, slot);
-      if (kind === 'finite') return this.#prepareFinite(statement.query, own, slot);
+      if (kind === 'pull') return this.#preparePull(statement.query, own, slot);
       await catalogLog.sync(slot.signal);
       return preparePush(statement.query, this.#contextOf(own), this.#parts, slot);
     });
@@ -219,13 +219,13 @@ export class SqlEngine {
     return this.#contextOf(call).topics.listed();
   }
 
-  /** The lasting queries that the caller may see, or those of them with these ids, in the order of their creation. */
+  /** The persistent queries that the caller may see, or those of them with these ids, in the order of their creation. */
   async statuses(call: Call, ids?: readonly string[]): Promise<QueryStatus[]> {
     const { catalog } = await this.context(call);
     const queries = [...catalog.queries.values()].filter(({ id }) => ids?.includes(id) ?? true);
     const { topics } = this.#contextOf(call);
     const statuses = await statusesOf(this.#parts, queries, call.signal);
-    return Promise.all(statuses.map((status, at) => visibleStatus(status, queries[at] as LastingQuery, topics)));
+    return Promise.all(statuses.map((status, at) => visibleStatus(status, queries[at] as PersistentQuery, topics)));
   }
 
   /** This worker's open push queries: the caller's own, and those whose topics the caller may describe. */
@@ -252,14 +252,14 @@ export class SqlEngine {
 
   get metrics(): EngineMetrics {
     const { slots, lookups, bytes, totals } = this.#open;
-    const open = { finite: lookups, push: 0, print: 0 };
+    const open = { pull: lookups, push: 0, print: 0 };
     for (const { kind } of slots.values()) open[kind]++;
-    return { lasting: this.#parts.lasting.metrics, open, memoryBytes: bytes, totals: { ...this.#totals, ...totals } };
+    return { persistent: this.#parts.persistent.metrics, open, memoryBytes: bytes, totals: { ...this.#totals, ...totals } };
   }
 
   /** Answers the other workers' calls for an application's state. See `STATE_PATH`. Undefined if it does not run here. */
   stateHandler(application: string): ((request: QueryRequest, response: QueryResponse) => Promise<void>) | undefined {
-    return this.#parts.lasting.runners.get(application)?.running?.instance.handler;
+    return this.#parts.persistent.runners.get(application)?.running?.instance.handler;
   }
 
   #contextOf({ caller, settings, signal }: Call, trustsKnown = false): Context & { readonly topics: CallerTopics } {
@@ -280,14 +280,14 @@ export class SqlEngine {
   }
 
   /** A statement that changes a running query returns only after every worker has seen it. So a pull query need not read the catalog. */
-  async #prepareFinite(query: Query, call: Call, slot: Slot): Promise<Prepared> {
-    const { catalogLog, lasting, warnings } = this.#parts;
+  async #preparePull(query: Query, call: Call, slot: Slot): Promise<Prepared> {
+    const { catalogLog, persistent, warnings } = this.#parts;
     const prepare = async (context: Context) => {
-      const plan = await planFinite(query, context);
+      const plan = await planPull(query, context);
       if (call.script !== undefined) this.#lookups.remember(call.script, plan, context.catalog);
-      return prepareFinite(plan, dataOf(this.#parts, context.catalog, slot), slot, warnings);
+      return preparePull(plan, dataOf(this.#parts, context.catalog, slot), slot, warnings);
     };
-    if (catalogLog.version >= (call.version ?? 0) && isPull(query, catalogLog.catalog, lasting)) {
+    if (catalogLog.version >= (call.version ?? 0) && readsOnlyState(query, catalogLog.catalog, persistent)) {
       try {
         return await prepare(this.#contextOf(call, true));
       } catch (error) {
@@ -300,7 +300,7 @@ export class SqlEngine {
   }
 
   async #delete(statement: StatementOf<'delete'>, call: Call): Promise<number> {
-    const slot = this.#open.take('finite', statement.text, call);
+    const slot = this.#open.take('pull', statement.text, call);
     try {
       const context = this.#contextOf({ ...call, signal: slot.signal });
       return await deleteRows(statement, context, dataOf(this.#parts, context.catalog, slot), slot);

@@ -1,9 +1,9 @@
-/** What the workers say about lasting queries that have failed. `contracts/sql-state.ts` has its format. */
+/** What the workers say about persistent queries that have failed. `contracts/sql-state.ts` has its format. */
 import { messageOf } from '../../base/errors.ts';
 import type { Producer } from '../../client/index.ts';
 import { currentErrors, FAILURES_TOPIC, type QueryFailure } from '../../contracts/sql-state.ts';
 import { incidentOf } from '../../streams/task/losses.ts';
-import type { LastingQuery } from '../catalog/catalog.ts';
+import type { PersistentQuery } from '../catalog/catalog.ts';
 import { LateLog } from './late-log.ts';
 import type { Site } from './options.ts';
 
@@ -22,19 +22,19 @@ export class FailureLog extends LateLog<QueryFailure> {
   }
 
   /** One for each worker on which the query has ever failed. */
-  of({ application }: LastingQuery): readonly QueryFailure[] {
+  of({ application }: PersistentQuery): readonly QueryFailure[] {
     if (this.#grouped.version !== this.version)
       this.#grouped = { version: this.version, byApplication: Map.groupBy(this.entries.values(), (failure) => failure.application) };
     return this.#grouped.byApplication.get(application) ?? [];
   }
 
   /** The workers on which the query is failing now. */
-  failingOn(query: LastingQuery): string[] {
+  failingOn(query: PersistentQuery): string[] {
     return currentErrors(this.of(query), query.revision, this.#site.environment.wallMs()).map(({ worker }) => worker);
   }
 
   /** It never rejects, because the next retry reports again. */
-  async failed({ application, revision }: LastingQuery, thrown: unknown): Promise<void> {
+  async failed({ application, revision }: PersistentQuery, thrown: unknown): Promise<void> {
     const { workerId: worker, environment } = this.#site;
     const { atMs, cause, place } = incidentOf(thrown, environment.wallMs());
     const error = { worker, atMs, cause, place, message: messageOf(thrown).slice(0, MAX_MESSAGE_CHARS) };
@@ -44,7 +44,7 @@ export class FailureLog extends LateLog<QueryFailure> {
   }
 
   /** Withdraws this worker's failure, if the log has one. It never rejects. */
-  async recovered({ application }: LastingQuery): Promise<void> {
+  async recovered({ application }: PersistentQuery): Promise<void> {
     const key = `${application}/${this.#site.workerId}`;
     const failure = this.entries.get(key);
     if (failure?.isFailing) await this.#write(key, { ...failure, isFailing: false });

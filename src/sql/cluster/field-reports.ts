@@ -1,16 +1,16 @@
 /** Stores what a persistent query has learned about its guessed topics, for its findings. */
 import { type IncidentEntry, incidentKey } from '../../contracts/incidents.ts';
-import type { LastingQuery } from '../catalog/catalog.ts';
+import type { PersistentQuery } from '../catalog/catalog.ts';
 import { FieldNotes } from '../guess/notes.ts';
 import type { Site } from './options.ts';
 
 export class FieldReports {
   readonly notes = new FieldNotes();
   readonly #site: Site;
-  readonly #query: LastingQuery;
+  readonly #query: PersistentQuery;
   #written = 0;
 
-  constructor(site: Site, query: LastingQuery) {
+  constructor(site: Site, query: PersistentQuery) {
     this.#site = site;
     this.#query = query;
   }

@@ -5,20 +5,20 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { Catalog, Owner } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import type { Lookup } from '../pull/lookup.ts';
-import type { FinitePlan } from '../pull/query.ts';
+import type { PullPlan } from '../pull/query.ts';
 import { declarerOf } from '../statements/namesakes.ts';
 import { shapeOf } from '../syntax/shape.ts';
 import { keyOf } from '../topology/keys.ts';
 import type { Call, Found } from './calls.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import type { OpenQueries } from './open-queries.ts';
-import type { LastingQueries } from './persistent.ts';
+import type { PersistentQueries } from './persistent.ts';
 import type { ClusterTopics } from './topics.ts';
 import type { SourceWarnings } from './warnings.ts';
 
 interface Parts {
   readonly catalogLog: CatalogLog;
-  readonly lasting: LastingQueries;
+  readonly persistent: PersistentQueries;
   readonly topics: ClusterTopics;
   readonly warnings: SourceWarnings;
 }
@@ -30,7 +30,7 @@ export class Lookups {
   readonly #parts: Parts;
   readonly #open: OpenQueries;
   /** Any change of the catalog begins a new cache. */
-  readonly #cacheOf = byIdentity((_: Catalog) => new BoundedCache<string, { lookup: Lookup; columns: FinitePlan['columns'] }>());
+  readonly #cacheOf = byIdentity((_: Catalog) => new BoundedCache<string, { lookup: Lookup; columns: PullPlan['columns'] }>());
 
   constructor(parts: Parts, open: OpenQueries) {
     this.#parts = parts;
@@ -38,7 +38,7 @@ export class Lookups {
   }
 
   /** `script` is the whole text that the plan's query was parsed from. */
-  remember(script: string, plan: FinitePlan, catalog: Catalog): void {
+  remember(script: string, plan: PullPlan, catalog: Catalog): void {
     if (!isPlain(script)) return;
     const shape = shapeOf(script);
     const lookup = plan.lookupOf(shape);
@@ -47,7 +47,7 @@ export class Lookups {
 
   /** Resolves with undefined if the script needs the general path. */
   async find(script: string, { caller, signal, version = 0 }: Call): Promise<Found | undefined> {
-    const { catalogLog, lasting, topics, warnings } = this.#parts;
+    const { catalogLog, persistent, topics, warnings } = this.#parts;
     if (!isPlain(script) || catalogLog.version < version) return undefined;
     const { catalog } = catalogLog;
     const shape = shapeOf(script);
@@ -56,11 +56,11 @@ export class Lookups {
     if (known === undefined || key === undefined) return undefined;
     const { lookup, columns } = known;
     const { name, topic } = lookup.source;
-    const [table, rights] = [lasting.storedTable(catalog, name), topics.rightsOf(caller)];
+    const [table, rights] = [persistent.storedTable(catalog, name), topics.rightsOf(caller)];
     const mayRead = rights.isConfirmed('read', 'topic', topic) && rights.isConfirmed('describe', 'topic', topic);
     if (table === undefined || !mayRead || !topics.known.has(topic) || this.#mayHideTopic(lookup.source, caller)) return undefined;
     const id = this.#open.beginLookup();
-    const query = { id, kind: 'finite', columns, failures: () => NO_FAILURES, warnings: () => warnings.of(lookup.source) } as const;
+    const query = { id, kind: 'pull', columns, failures: () => NO_FAILURES, warnings: () => warnings.of(lookup.source) } as const;
     try {
       const [stored] = await table.get(keyOf(key), undefined, signal);
       const row = stored && lookup.rowOf(stored, key);

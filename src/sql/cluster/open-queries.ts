@@ -52,7 +52,7 @@ export class OpenQueries {
     throwIfAborted(signal);
     const id = this.#admit(kind);
     const ending = new AbortController();
-    const heap = kind === 'finite' ? this.#site.heap : undefined;
+    const heap = kind === 'pull' ? this.#site.heap : undefined;
     let [held, own] = [0, 0];
     const buffer = (bytes: number) => {
       if (ending.signal.aborted) return;
@@ -97,7 +97,7 @@ export class OpenQueries {
 
   /** A lookup counts as an open query until `endLookup`. It holds one row, so it needs no slot. Returns its id. @throws as `take` */
   beginLookup(): string {
-    const id = this.#admit('finite');
+    const id = this.#admit('pull');
     this.lookups++;
     return id;
   }
@@ -112,7 +112,7 @@ export class OpenQueries {
     throwIfAborted(signal);
     if (this.slots.size + this.lookups >= limits.openQueries)
       throw this.#full(`This worker has ${limits.openQueries} open queries, which is its limit.`);
-    return `${kind === 'finite' ? 'query' : 'transient'}_${++this.totals.queries}_${this.#suffix}`;
+    return `${kind === 'pull' ? 'query' : 'transient'}_${++this.totals.queries}_${this.#suffix}`;
   }
 
   async *#pass({ signal, close }: Slot, batches: AsyncIterable<Batch>): AsyncGenerator<Batch> {
@@ -137,10 +137,10 @@ export class OpenQueries {
   }
 }
 
-/** A query that ends adds the advice of the step that holds the rows. */
+/** A pull query adds the advice of the step that holds the rows. */
 function tooLarge(kind: Slot['kind'], maxBytes: number): FlotillaError {
   const cause = `The query needs more than ${maxBytes} bytes of memory, which is the limit for one query.`;
   const advice =
-    'Narrow it with WHERE or a window, or make it a lasting query with CREATE TABLE … AS SELECT, which keeps its state on disk.';
-  return new FlotillaError('QUERY_FAILED', kind === 'finite' ? cause : `${cause} ${advice}`);
+    'Narrow it with WHERE or a window, or make it a persistent query with CREATE TABLE … AS SELECT, which keeps its state on disk.';
+  return new FlotillaError('QUERY_FAILED', kind === 'pull' ? cause : `${cause} ${advice}`);
 }

@@ -13,15 +13,15 @@ export interface Limits {
   readonly queryMemoryBytes: number;
   /** How many queries may be open at once. */
   readonly openQueries: number;
-  /** The budget for the caches and buffers of each lasting query. At least 8 MiB. */
-  readonly lastingMemoryBytes: number;
+  /** The budget for the caches and buffers of each persistent query. At least 8 MiB. */
+  readonly persistentMemoryBytes: number;
 }
 
 export const DEFAULT_LIMITS: Limits = {
   memoryBytes: 512 << 20,
   queryMemoryBytes: 128 << 20,
   openQueries: 1_000,
-  lastingMemoryBytes: 32 << 20,
+  persistentMemoryBytes: 32 << 20,
 };
 
 /** The keys `ksql.logging.processing.*` of a worker. */
@@ -50,7 +50,7 @@ export interface EngineOptions extends Access {
   readonly url: string;
   /** On Node, `nodeStreamsPlatform`. */
   readonly platform: StreamsPlatform;
-  /** Each lasting query keeps its local state in a folder of it. */
+  /** Each persistent query keeps its local state in a folder of it. */
   readonly directory: string;
   /** Deletes the folders of queries that have ended. */
   readonly disk: Pick<Disk, 'list' | 'removeTree'>;

@@ -1,6 +1,6 @@
-/** Gives each lasting query that is not paused an instance on this worker. The instances of all workers share its tasks. */
+/** Gives each persistent query that is not paused an instance on this worker. The instances of all workers share its tasks. */
 import { byIdentity } from '../../base/cache.ts';
-import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
+import type { Catalog, PersistentQuery } from '../catalog/catalog.ts';
 import type { StoredTable } from '../pull/data.ts';
 import type { EngineMetrics, QueryStatus } from './calls.ts';
 import { Runner, type RunnerParts } from './runner.ts';
@@ -9,7 +9,7 @@ const keepersOf = byIdentity(
   ({ queries }: Catalog) => new Map([...queries.values()].filter(({ isInsert }) => !isInsert).map((query) => [query.target, query])),
 );
 
-export class LastingQueries {
+export class PersistentQueries {
   /** By application. A runner that was stopped stays until it has ended. */
   readonly runners = new Map<string, Runner>();
   readonly #parts: RunnerParts;
@@ -45,11 +45,11 @@ export class LastingQueries {
     return runner.running?.table;
   }
 
-  stateOf(query: LastingQuery): QueryStatus['state'] {
+  stateOf(query: PersistentQuery): QueryStatus['state'] {
     return query.isPaused ? 'PAUSED' : this.#parts.failures.failingOn(query).length > 0 ? 'ERROR' : 'RUNNING';
   }
 
-  get metrics(): EngineMetrics['lasting'] {
+  get metrics(): EngineMetrics['persistent'] {
     return [...this.#parts.catalogLog.catalog.queries.values()].map((query) => {
       const tasks = this.runners.get(query.application)?.running?.instance.tasks.filter(({ state }) => state === 'running') ?? [];
       return {

@@ -4,7 +4,7 @@ import { CATALOG_TOPIC } from '../../contracts/sql-state.ts';
 import { applicationIn } from '../catalog/names.ts';
 import { LateLog } from './late-log.ts';
 
-/** Whether the cluster has a lasting query now, or the topics of one that an engine must still delete. */
+/** Whether the cluster has a persistent query now, or the topics of one that an engine must still delete. */
 export function hasQueries(access: Access, signal: AbortSignal): Promise<boolean> {
   return look(access, new LateLog(access, CATALOG_TOPIC), signal);
 }

@@ -1,15 +1,15 @@
-/** Runs the queries that end on the cluster's topics and on the state of lasting queries. */
+/** Runs pull queries on the cluster's topics and on the state of persistent queries. */
 
 import { FlotillaError } from '../../base/errors.ts';
 import { nextTurn } from '../../streams/runtime/wakeup.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { Data } from '../pull/data.ts';
-import type { FinitePlan, FiniteRun } from '../pull/query.ts';
+import type { PullPlan, PullRun } from '../pull/query.ts';
 import type { Query } from '../syntax/tree.ts';
 import { queriesIn } from '../syntax/walk.ts';
 import type { Batch } from './calls.ts';
 import type { Prepared, Slot } from './open-queries.ts';
-import type { LastingQueries } from './persistent.ts';
+import type { PersistentQueries } from './persistent.ts';
 import type { ProcessingLog } from './processing-log.ts';
 import { watchReach } from './rights.ts';
 import { batchesOf, rangesOf, SCAN_BYTES } from './scans.ts';
@@ -18,18 +18,18 @@ import type { SourceWarnings } from './warnings.ts';
 
 interface Parts {
   readonly topics: ClusterTopics;
-  readonly lasting: LastingQueries;
+  readonly persistent: PersistentQueries;
   readonly processingLog: ProcessingLog;
 }
 
 /** Whether the query reads only tables that running queries keep. It then needs no broker. */
-export function isPull(root: Query, catalog: Catalog, lasting: LastingQueries): boolean {
+export function readsOnlyState(root: Query, catalog: Catalog, persistent: PersistentQueries): boolean {
   return [root, ...queriesIn(root)]
     .flatMap(({ from, joins }) => [from, ...joins.map(({ right }) => right)])
-    .every((item) => item?.kind !== 'source' || lasting.storedTable(catalog, item.name) !== undefined);
+    .every((item) => item?.kind !== 'source' || persistent.storedTable(catalog, item.name) !== undefined);
 }
 
-export function dataOf({ topics, lasting, processingLog }: Parts, catalog: Catalog, slot: Slot): Data {
+export function dataOf({ topics, persistent, processingLog }: Parts, catalog: Catalog, slot: Slot): Data {
   const { site } = topics;
   const { client, environment } = site;
   const watched = new Set<string>();
@@ -49,7 +49,7 @@ export function dataOf({ topics, lasting, processingLog }: Parts, catalog: Catal
       }
     },
     stored({ name, statement, topic }) {
-      const table = statement === '' ? undefined : lasting.storedTable(catalog, name);
+      const table = statement === '' ? undefined : persistent.storedTable(catalog, name);
       if (table === undefined) return undefined;
       return {
         // A get ends at once, so it is not worth a timer.
@@ -69,8 +69,8 @@ export function dataOf({ topics, lasting, processingLog }: Parts, catalog: Catal
   };
 }
 
-export function prepareFinite(plan: FinitePlan, data: Data, slot: Slot, warnings?: SourceWarnings): Prepared {
-  let run: FiniteRun | undefined;
+export function preparePull(plan: PullPlan, data: Data, slot: Slot, warnings?: SourceWarnings): Prepared {
+  let run: PullRun | undefined;
   async function* batches(): AsyncGenerator<Batch> {
     let hasRows = false;
     try {

@@ -1,4 +1,4 @@
-/** Keeps one revision of a lasting query running on this worker. After a failure it tries again, less and less often. */
+/** Keeps one revision of a persistent query running on this worker. After a failure it tries again, less and less often. */
 
 import { Rights } from '../../admin/rights.ts';
 import { abortable } from '../../base/abort.ts';
@@ -9,7 +9,7 @@ import { together } from '../../streams/runtime/follower.ts';
 import { StreamsInstance } from '../../streams/runtime/instance.ts';
 import { instanceSettings } from '../../streams/runtime/settings.ts';
 import type { Failure } from '../../streams/task/policy.ts';
-import type { LastingQuery } from '../catalog/catalog.ts';
+import type { PersistentQuery } from '../catalog/catalog.ts';
 import type { StoredTable } from '../pull/data.ts';
 import { buildTopology } from '../topology/build.ts';
 import type { CatalogLog } from './catalog-log.ts';
@@ -34,7 +34,7 @@ export interface RunnerParts {
 }
 
 export class Runner {
-  readonly query: LastingQuery;
+  readonly query: PersistentQuery;
   /** Resolves after {@link stop}, when the last commit is done and the local state is closed. */
   readonly ended: Promise<void>;
   /** Set while the instance is in its group. */
@@ -49,7 +49,7 @@ export class Runner {
   #failuresInRow = 0;
 
   /** It starts after `previous`, which is the end of the application's last runner here. */
-  constructor({ site, catalogLog, failures, processingLog }: RunnerParts, query: LastingQuery, previous: Promise<void> | undefined) {
+  constructor({ site, catalogLog, failures, processingLog }: RunnerParts, query: PersistentQuery, previous: Promise<void> | undefined) {
     this.query = query;
     this.#site = site;
     this.#catalogLog = catalogLog;
@@ -116,7 +116,7 @@ export class Runner {
     });
     const writersOf = (topic: string) => upstreamOf(this.#catalogLog.catalog, topic, application);
     const definition = { ...built.definition, revision, incidents, writersOf, delays: delaysOf(this.#catalogLog.catalog, plan.root) };
-    const given = { directory, memory: limits.lastingMemoryBytes, sessionTimeout: site.sessionTimeoutMs };
+    const given = { directory, memory: limits.persistentMemoryBytes, sessionTimeout: site.sessionTimeoutMs };
     const settings = instanceSettings({ ...given, url: new URL(STATE_PATH + application, url).href });
     await using instance = await StreamsInstance.start(definition, client, platform, settings, signal);
     instance.ended.catch(() => {});

@@ -1,24 +1,24 @@
-/** The status of lasting queries over all workers, from what their instances and runners have reported. */
+/** The status of persistent queries over all workers, from what their instances and runners have reported. */
 import { membersOf, reportsOf, unless } from '../../admin/streams.ts';
 import { concurrently } from '../../base/concurrently.ts';
 import type { QueryTask } from '../../contracts/sql-http.ts';
 import type { TaskStatus } from '../../contracts/streams-state.ts';
-import type { LastingQuery } from '../catalog/catalog.ts';
+import type { PersistentQuery } from '../catalog/catalog.ts';
 import type { QueryStatus } from './calls.ts';
 import type { FailureLog } from './failure-log.ts';
 import { type Site, workerIdOf } from './options.ts';
-import { type LastingQueries, sumsOf } from './persistent.ts';
+import { type PersistentQueries, sumsOf } from './persistent.ts';
 
 const QUERIES_AT_ONCE = 16;
 const MAX_ERRORS = 10;
 
 export async function statusesOf(
-  { site, failures, lasting }: { readonly site: Site; readonly failures: FailureLog; readonly lasting: LastingQueries },
-  queries: readonly LastingQuery[],
+  { site, failures, persistent }: { readonly site: Site; readonly failures: FailureLog; readonly persistent: PersistentQueries },
+  queries: readonly PersistentQuery[],
   signal: AbortSignal,
 ): Promise<QueryStatus[]> {
   const { client } = site;
-  const statuses = new Map<LastingQuery, QueryStatus>();
+  const statuses = new Map<PersistentQuery, QueryStatus>();
   if (queries.length > 0) await failures.sync(signal);
   await concurrently(queries, QUERIES_AT_ONCE, async (query) => {
     const { id, application, isPaused } = query;
@@ -32,7 +32,7 @@ export async function statusesOf(
     const errors = failures.of(query).flatMap((failure) => failure.errors);
     const tasks = [...running.values()].flat().sort((a, b) => a.task.localeCompare(b.task, 'en', { numeric: true }));
     statuses.set(query, {
-      ...{ id, state: lasting.stateOf(query), workers, errors: errors.sort((a, b) => b.atMs - a.atMs).slice(0, MAX_ERRORS) },
+      ...{ id, state: persistent.stateOf(query), workers, errors: errors.sort((a, b) => b.atMs - a.atMs).slice(0, MAX_ERRORS) },
       ...sumsOf(tasks, ['lag', 'recordsPerSecond', 'records', 'failed', 'late', 'lost']),
       tasks: tasks.map((task) => queryTaskOf(task, application)),
     });

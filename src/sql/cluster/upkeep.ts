@@ -14,14 +14,14 @@ import type { CatalogLog } from './catalog-log.ts';
 import type { FailureLog } from './failure-log.ts';
 import type { LateLog } from './late-log.ts';
 import type { Site } from './options.ts';
-import type { LastingQueries } from './persistent.ts';
+import type { PersistentQueries } from './persistent.ts';
 
 interface Parts {
   readonly site: Site;
   readonly catalogLog: CatalogLog;
   readonly failures: FailureLog;
   readonly incidents: LateLog<unknown>;
-  readonly lasting: LastingQueries;
+  readonly persistent: PersistentQueries;
 }
 
 const ROUND_MS = 60_000;
@@ -45,7 +45,7 @@ export async function keepUp(parts: Parts, wakeup: Wakeup): Promise<void> {
 }
 
 /** Returns false if an ended query still has an instance. */
-async function sweep({ site, catalogLog, failures, incidents, lasting }: Parts): Promise<boolean> {
+async function sweep({ site, catalogLog, failures, incidents, persistent }: Parts): Promise<boolean> {
   const { client, environment, disk, directory, log, signal } = site;
   const { admin } = client;
   const topics = (await admin.listTopics({ signal })).map(({ name }) => name);
@@ -61,7 +61,7 @@ async function sweep({ site, catalogLog, failures, incidents, lasting }: Parts):
   let isDone = true;
   for (const [application, number] of found) {
     if (number >= queryCount) continue;
-    if (lasting.runners.has(application) || (await membersOf(client, application, signal)).length > 0) {
+    if (persistent.runners.has(application) || (await membersOf(client, application, signal)).length > 0) {
       isDone = false;
       continue;
     }
@@ -78,9 +78,9 @@ async function sweep({ site, catalogLog, failures, incidents, lasting }: Parts):
   return isDone;
 }
 
-async function renew({ site: { client, environment, signal }, catalogLog, lasting }: Parts): Promise<boolean> {
+async function renew({ site: { client, environment, signal }, catalogLog, persistent }: Parts): Promise<boolean> {
   for (const query of catalogLog.catalog.queries.values()) {
-    if (lasting.stateOf(query) === 'RUNNING') continue;
+    if (persistent.stateOf(query) === 'RUNNING') continue;
     const { application } = query;
     const group = await client.admin.groups.describe(application, { signal }).catch(unless('GROUP_ID_NOT_FOUND', undefined));
     const old = group?.offsets.filter(({ topic, committedAt }) => topic !== '' && committedAt < environment.wallMs() - RENEW_MS) ?? [];

@@ -1,6 +1,6 @@
 /** What a caller sees of the catalog. A statement's literals and comments may hold a secret, and an error may quote a record. */
 import { safeCauseOf } from '../../contracts/sql-state.ts';
-import { Catalog, type Entry, edits, type LastingQuery, type Owner } from '../catalog/catalog.ts';
+import { Catalog, type Entry, edits, type Owner, type PersistentQuery } from '../catalog/catalog.ts';
 import { isResult, type Source } from '../catalog/source.ts';
 import { declarerOf } from '../statements/namesakes.ts';
 import { scan } from '../syntax/lexer.ts';
@@ -14,12 +14,12 @@ interface CallerRights {
 /** The caller sees what it owns, and what has only topics that it may describe. */
 export async function visibleCatalog(catalog: Catalog, caller: Owner, topics: CallerRights): Promise<Catalog> {
   const [sources, queries] = [[...catalog.sources.values()], [...catalog.queries.values()]];
-  const topicsOf = ({ plan }: LastingQuery) => Object.values(reachOf(plan)).flat();
+  const topicsOf = ({ plan }: PersistentQuery) => Object.values(reachOf(plan)).flat();
   const visible = await topics.allowed('describe', [...sources.map(({ topic }) => topic), ...queries.flatMap(topicsOf)]);
   const readable = await topics.allowed('read', visible);
   const owns = ({ principal }: Owner) => principal === caller.principal;
-  const isOpen = ({ owner, plan }: LastingQuery) => owns(owner) || reachOf(plan).read.every((topic) => readable.has(topic));
-  const shownQuery = (query: LastingQuery): LastingQuery =>
+  const isOpen = ({ owner, plan }: PersistentQuery) => owns(owner) || reachOf(plan).read.every((topic) => readable.has(topic));
+  const shownQuery = (query: PersistentQuery): PersistentQuery =>
     isOpen(query) ? query : { ...query, statement: withoutLiterals(query.statement), isRedacted: true };
   const creators = new Map(queries.filter(({ isInsert }) => !isInsert).map((query) => [query.target, query]));
   // The inputs of a terminated query are not known any more.
@@ -30,7 +30,7 @@ export async function visibleCatalog(catalog: Catalog, caller: Owner, topics: Ca
     const isAllowed = creator === undefined ? (isResult(source) ? writable : readable).has(source.topic) : isOpen(creator);
     return isAllowed || owns(declarerOf(source, catalog, caller)) ? source : { ...source, statement: withoutLiterals(source.statement) };
   };
-  const isShown = (query: LastingQuery) => owns(query.owner) || topicsOf(query).every((topic) => visible.has(topic));
+  const isShown = (query: PersistentQuery) => owns(query.owner) || topicsOf(query).every((topic) => visible.has(topic));
   const shown = [
     ...sources.filter(({ topic }) => visible.has(topic)).map((source) => edits.source(source.name, shownSource(source))),
     ...queries.filter(isShown).map((query) => edits.query(query.id, shownQuery(query))),
@@ -41,7 +41,7 @@ export async function visibleCatalog(catalog: Catalog, caller: Owner, topics: Ca
 }
 
 /** Even an owner sees only the causes of errors once it may not read the query's topics any more. */
-export async function visibleStatus(status: QueryStatus, { plan }: LastingQuery, topics: CallerRights): Promise<QueryStatus> {
+export async function visibleStatus(status: QueryStatus, { plan }: PersistentQuery, topics: CallerRights): Promise<QueryStatus> {
   const { read } = reachOf(plan);
   if (status.errors.length === 0 || (await topics.allowed('read', read)).size === read.length) return status;
   return { ...status, errors: status.errors.map((error) => ({ ...error, message: safeCauseOf(error) })) };

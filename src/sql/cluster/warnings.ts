@@ -2,14 +2,14 @@
 import { many } from '../../base/format-value.ts';
 import { byApplication, type IncidentEntry, sumOfLosses } from '../../contracts/incidents.ts';
 import type { QueryWarning } from '../../contracts/sql-http.ts';
-import type { LastingQuery } from '../catalog/catalog.ts';
+import type { PersistentQuery } from '../catalog/catalog.ts';
 import { isResult, type Source } from '../catalog/source.ts';
 import { NULL_GROUP_ADVICE } from '../topology/sink-keys.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import type { FailureLog } from './failure-log.ts';
 import type { LateLog } from './late-log.ts';
 import type { Site } from './options.ts';
-import type { LastingQueries } from './persistent.ts';
+import type { PersistentQueries } from './persistent.ts';
 import { reachOf } from './rights.ts';
 
 interface Parts {
@@ -17,7 +17,7 @@ interface Parts {
   readonly catalogLog: CatalogLog;
   readonly failures: FailureLog;
   readonly incidents: LateLog<IncidentEntry>;
-  readonly lasting: LastingQueries;
+  readonly persistent: PersistentQueries;
 }
 
 /** A failure also ends by its age. */
@@ -50,20 +50,20 @@ export class SourceWarnings {
   }
 
   #find({ name, topic }: Source): QueryWarning[] {
-    const { catalogLog, lasting, incidents } = this.#parts;
+    const { catalogLog, persistent, incidents } = this.#parts;
     const { sources, queries } = catalogLog.catalog;
     const writers = Map.groupBy(queries.values(), ({ plan }) => plan.sink?.topic);
     const topics = new Set([topic]);
     // A set's iterator also visits what is added meanwhile.
     for (const each of topics) for (const { plan } of writers.get(each) ?? []) for (const read of reachOf(plan).read) topics.add(read);
     const feeding = [...topics].flatMap((each) => writers.get(each) ?? []);
-    const isOwn = ({ target, isInsert }: LastingQuery) => target === name && !isInsert;
-    const subjectOf = (query: LastingQuery) => (isOwn(query) ? `its query ${query.id}` : 'a query upstream');
+    const isOwn = ({ target, isInsert }: PersistentQuery) => target === name && !isInsert;
+    const subjectOf = (query: PersistentQuery) => (isOwn(query) ? `its query ${query.id}` : 'a query upstream');
     const ended = [...sources.values()].filter((each) => topics.has(each.topic) && !writers.has(each.topic) && isResult(each));
     const [stopped] = [
       ...feeding
-        .filter((query) => lasting.stateOf(query) !== 'RUNNING')
-        .map((query) => `${subjectOf(query)} ${STATES[lasting.stateOf(query)]}`),
+        .filter((query) => persistent.stateOf(query) !== 'RUNNING')
+        .map((query) => `${subjectOf(query)} ${STATES[persistent.stateOf(query)]}`),
       ...ended.map((each) => `${each.topic === topic ? 'its query' : 'a query upstream'} was terminated`),
     ];
     const warnings: QueryWarning[] = [];

@@ -17,7 +17,7 @@ export interface SharedDefinition {
   readonly doc: string;
   /**
    * In SQL's types, such as `(STRING, INTEGER) => ARRAY<STRING>`, or several of them. `T` stands for any type, and `STRING...` for any
-   * number of strings. A lasting query stores the signature that it uses, so add others, and do not change one.
+   * number of strings. A persistent query stores the signature that it uses, so add others, and do not change one.
    */
   readonly signature: string | readonly string[];
   /** Default: false. A null argument then gives null, or leaves the row out of an aggregate, and the body is not called. */

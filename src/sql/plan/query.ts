@@ -1,4 +1,4 @@
-/** Plans a whole streaming query: a lasting one, whose result is stored, or a push query. */
+/** Plans a whole streaming query: a persistent one, whose result is stored, or a push query. */
 
 import { firstColumnOf, isReserved, type KeyWindow, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
@@ -18,12 +18,12 @@ export const MAX_SOURCES = 100;
 
 export type Resolve = Planner['resolve'];
 
-function select(query: Query, dialect: Dialect, resolve: Resolve, isLasting: boolean): Selection {
+function select(query: Query, dialect: Dialect, resolve: Resolve, isPersistent: boolean): Selection {
   const counts = new Map<string, number>();
   const tasks: (() => void)[] = [];
   let sources = 0;
   const selection = planSelect(query, {
-    ...{ dialect, isLasting, later: (task) => void tasks.push(task) },
+    ...{ dialect, isPersistent, later: (task) => void tasks.push(task) },
     resolve(item) {
       if (++sources > MAX_SOURCES) throw new SqlError(`A query can read at most ${MAX_SOURCES} sources.`, item);
       return resolve(item);
@@ -49,7 +49,7 @@ export interface Stored {
 
 /** @throws SqlError */
 export function planStored(query: Query, dialect: Dialect, resolve: Resolve): Stored {
-  if (query.limit !== undefined) throw new SqlError('A lasting query never ends, so it cannot have LIMIT.', query);
+  if (query.limit !== undefined) throw new SqlError('A persistent query never ends, so it cannot have LIMIT.', query);
   const { input, items: all } = select(query, dialect, resolve, true);
   const items = all.filter(({ field, name }) => !(field?.role === 'bound' && field.name === name));
   const isTimeKey = ({ name, expression, checked }: Item) =>

@@ -46,7 +46,7 @@ export interface Resolved {
 
 export interface Planner {
   readonly dialect: Dialect;
-  readonly isLasting: boolean;
+  readonly isPersistent: boolean;
   /** @throws SqlError */
   resolve(item: FromItem & { readonly kind: 'source' }): Resolved;
   /** Returns a new name for a step with state. */

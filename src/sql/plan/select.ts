@@ -33,7 +33,7 @@ const RANK = columnAt(-1, BIGINT);
 /** `isPruned` is true if the query's sources may leave out the columns that it does not read. @throws SqlError */
 export function planSelect(query: Query, planner: Planner, outer: Views = new Map(), isPruned = false): Selection {
   refusePullForms(query, planner.dialect);
-  refuseFiniteClauses(query);
+  refusePullClauses(query);
   const from = planFrom(query, planner, viewsOf(query, outer), isPruned || query.joins.length > 0);
   const aliases = query.items.flatMap((item) => (item.kind === 'expression' ? (item.alias?.name ?? []) : []));
   const source = new FieldScope(planner.dialect, from.fields, aliases);
@@ -63,9 +63,9 @@ export function checkItem(expression: Expression, scope: Scope): Checked {
   throw new SqlError('This NULL has no type. Give it one, as in CAST(NULL AS STRING).', expression);
 }
 
-function refuseFiniteClauses({ isDistinct, orderBy, offset, ...query }: Query): void {
+function refusePullClauses({ isDistinct, orderBy, offset, ...query }: Query): void {
   const refuse = (clause: string, advice: string, place: SqlError['place'] = query) => {
-    throw new SqlError(`${clause} needs all rows, so it works only in a query that ends. ${advice}`, place);
+    throw new SqlError(`${clause} needs all rows, so it works only in a pull query. ${advice}`, place);
   };
   if (isDistinct) refuse('DISTINCT', 'Use GROUP BY.');
   if (orderBy[0] !== undefined) refuse('ORDER BY', 'To keep the first rows, use ROW_NUMBER() with QUALIFY.', orderBy[0].expression);
@@ -86,8 +86,8 @@ function planFrom(query: Query, planner: Planner, views: Views, isPruned: boolea
     const { name, kind, value, window } = resolved.source;
     if (names.has(name)) throw new SqlError(`A streaming query cannot join ${nameText(name)} with itself. Read it in a subquery.`, item);
     names.add(name);
-    if (planner.isLasting && kind === 'TABLE' && window !== undefined)
-      throw new SqlError('A lasting query cannot read a windowed table. Declare its topic as a stream, and read that.', item);
+    if (planner.isPersistent && kind === 'TABLE' && window !== undefined)
+      throw new SqlError('A persistent query cannot read a windowed table. Declare its topic as a stream, and read that.', item);
     if (value.format.name === 'KAFKA' && (query.joins.length > 0 || query.groupBy.length > 0))
       throw new SqlError(`${nameText(name)} has the value format KAFKA, which rules out joins and GROUP BY. Copy it to JSON first.`, item);
     return sourceRelation(resolved, alias, planner, isPruned || kind === 'STREAM');

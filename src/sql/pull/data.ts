@@ -1,4 +1,4 @@
-/** Where a query that ends gets its data. A worker gives it the cluster, and tests give it records in memory. */
+/** Where a pull query gets its data. A worker gives it the cluster, and tests give it records in memory. */
 import type { SourceRecord } from '../../streams/topology/node.ts';
 import type { Source } from '../catalog/source.ts';
 import type { Key } from '../topology/keys.ts';

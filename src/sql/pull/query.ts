@@ -33,7 +33,7 @@ export interface ResultColumn extends Column {
 }
 
 /** It reads only as its batches are asked for, and no batch is empty. It can be read once. It rejects with ABORTED or QUERY_FAILED. */
-export interface FiniteRun extends AsyncIterable<Row[]> {
+export interface PullRun extends AsyncIterable<Row[]> {
   /** So far: the records that could not be read, and the rows on which an expression failed. */
   readonly failedRows: number;
   /** The message of the first of them. */
@@ -43,7 +43,7 @@ export interface FiniteRun extends AsyncIterable<Row[]> {
 }
 
 /** It may be run many times, also at once. It holds its sources as they were declared, and their numbers of partitions. */
-export interface FinitePlan {
+export interface PullPlan {
   readonly columns: readonly ResultColumn[];
   readonly sources: readonly Source[];
   readonly dialect: DialectName;
@@ -51,17 +51,17 @@ export interface FinitePlan {
   readonly warnings: readonly QueryWarning[];
   /** One line for each step. */
   explain(): string;
-  run(data: Data, memory: Memory, signal: AbortSignal): FiniteRun;
+  run(data: Data, memory: Memory, signal: AbortSignal): PullRun;
   /** `shape` is that of the text from which the query was parsed. */
   lookupOf(shape: Shape): Lookup | undefined;
 }
 
 /** It checks that the caller may read each source. @throws SqlError, and what `context.topics` throws */
-export function planFinite(given: Query, context: Context): Promise<FinitePlan> {
-  return withSurroundings(given, context, (query, around) => finitePlanOf(query, around, context));
+export function planPull(given: Query, context: Context): Promise<PullPlan> {
+  return withSurroundings(given, context, (query, around) => pullPlanOf(query, around, context));
 }
 
-function finitePlanOf(query: Query, around: Outermost, context: Context): FinitePlan {
+function pullPlanOf(query: Query, around: Outermost, context: Context): PullPlan {
   const { step, columns } = planSelect(query, around);
   const plan = decorrelatedPlan(prunedPlan(step, [...columns.keys()], around.planner.subqueries.values()));
   const warnings = around.warnings();
@@ -77,7 +77,7 @@ function finitePlanOf(query: Query, around: Outermost, context: Context): Finite
   };
 }
 
-class Run implements FiniteRun {
+class Run implements PullRun {
   readonly #execution: Execution;
   readonly #batches: AsyncIterable<Row[]>;
   readonly #ofPlan: readonly QueryWarning[];

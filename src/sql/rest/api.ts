@@ -17,7 +17,7 @@ export type { RestAnswer, RestParts, RestRequest } from './call.ts';
 const ROUTES = new Map<string, readonly [method: 'GET' | 'POST' | 'PUT', handle: (asked: Asked, argument: string) => Promise<RestAnswer>]>([
   ['/ksql', ['POST', runScript]],
   ['/ksql/catalog', ['GET', catalog]],
-  ['/ksql/terminate', ['POST', () => Promise.reject(invalid('No call ends a whole cluster. TERMINATE ALL ends its lasting queries.'))]],
+  ['/ksql/terminate', ['POST', () => Promise.reject(invalid('No call ends a whole cluster. TERMINATE ALL ends its persistent queries.'))]],
   ['/ksql/queries/', ['PUT', setOwner]],
   ['/query', ['POST', query]],
   ['/query-stream', ['POST', queryStream]],

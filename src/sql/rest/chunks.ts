@@ -5,7 +5,7 @@ import type { OpenQuery } from '../cluster/engine.ts';
 import type { Form } from './forms.ts';
 
 const CHUNK_CHARS = 64 << 10;
-/** A query that ends holds its rows back for this long, so that a short answer goes in one piece. */
+/** A pull query holds its rows back for this long, so that a short answer goes in one piece. */
 const GATHER_MS = 100;
 /** Without a row, its header waits this long. An aggregate has met all its bad records by its first row, so the header can warn of them. */
 const HEADER_MS = 10_000;
@@ -40,7 +40,7 @@ async function* chunksOf(
   environment: Environment,
   failureOf: (thrown: unknown) => SqlFailure,
 ): AsyncGenerator<string, string> {
-  const ends = query.kind === 'finite';
+  const ends = query.kind === 'pull';
   let text = '';
   let hasHead = false;
   let sentMs = environment.monotonicMs();

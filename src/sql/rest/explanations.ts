@@ -6,7 +6,7 @@ import type { PushListing } from '../cluster/engine.ts';
 import { SqlError } from '../errors.ts';
 import { planPushed } from '../plan/query.ts';
 import { type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
-import { planFinite } from '../pull/query.ts';
+import { planPull } from '../pull/query.ts';
 import type { Context } from '../statements/context.ts';
 import { prepare } from '../statements/persistent.ts';
 import { resolveQuery } from '../statements/resolve.ts';
@@ -28,7 +28,7 @@ export async function explainQuery({ target }: StatementOf<'explainQuery'>, runn
   if (pushed !== undefined) return { '@type': 'queryDescription', queryDescription: pushDescription(pushed, engine.workerId) };
   const [query] = await watched(engine, [(await engine.context(running.call)).catalog.query(target)], running.call);
   if (query === undefined) throw new SqlError(`The query ${target.name} has just ended.`, target);
-  return { '@type': 'queryDescription', queryDescription: lastingDescription(query) };
+  return { '@type': 'queryDescription', queryDescription: persistentDescription(query) };
 }
 
 export async function explain({ statement }: StatementOf<'explain'>, { parts, call }: Running): Promise<Result> {
@@ -37,7 +37,7 @@ export async function explain({ statement }: StatementOf<'explain'>, { parts, ca
   return { '@type': 'queryDescription', queryDescription };
 }
 
-export function lastingDescription({ id, statement, plan, status, isRedacted }: Watched): QueryDescription {
+export function persistentDescription({ id, statement, plan, status, isRedacted }: Watched): QueryDescription {
   const isPaused = status.state === 'PAUSED';
   return {
     ...{ id, statementText: statement, queryType: 'PERSISTENT', state: status.state, overriddenProperties: plan.settings },
@@ -65,7 +65,7 @@ async function plannedOf(statement: Statement, context: Context): Promise<Pick<Q
     const { root, columns } = await planned(planPushed);
     return { queryType: 'PUSH', ...streaming({ root, dialect: dialect.name }, columns) };
   }
-  const plan = await planFinite(query, context);
+  const plan = await planPull(query, context);
   const fields = plan.columns.map((column) => fieldOf({ ...column, role: column.isKey ? 'key' : 'value' }));
   return { queryType: 'PULL', fields, sources: namesIn(query), executionPlan: withDialect(plan.explain(), plan.dialect) };
 }

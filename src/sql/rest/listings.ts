@@ -10,7 +10,7 @@ import type { StatementOf } from '../syntax/tree.ts';
 import { typeText } from '../types.ts';
 import type { Result, Running } from './call.ts';
 import { listConnectors, listPlugins } from './connectors.ts';
-import { lastingDescription, pushDescription } from './explanations.ts';
+import { persistentDescription, pushDescription } from './explanations.ts';
 import { kindOf } from './functions.ts';
 import { byName, queryInfoOf, schemaOf, sourceInfoOf, sourcesIn, watched } from './shapes.ts';
 import { describeAll } from './sources.ts';
@@ -56,9 +56,9 @@ export async function show({ what, isExtended, scope }: StatementOf<'show'>, run
 
 async function listQueries(isExtended: boolean, { parts: { engine }, call }: Running): Promise<Result> {
   const { catalog } = await engine.context(call);
-  const [lasting, pushed] = await Promise.all([watched(engine, catalog.queries.values(), call), engine.pushQueries(call)]);
-  if (!isExtended) return { '@type': 'queries', queries: [...lasting.map(queryInfoOf), ...pushed.map(pushInfoOf)] };
-  const queryDescriptions = [...lasting.map(lastingDescription), ...pushed.map((each) => pushDescription(each, engine.workerId))];
+  const [persistent, pushed] = await Promise.all([watched(engine, catalog.queries.values(), call), engine.pushQueries(call)]);
+  if (!isExtended) return { '@type': 'queries', queries: [...persistent.map(queryInfoOf), ...pushed.map(pushInfoOf)] };
+  const queryDescriptions = [...persistent.map(persistentDescription), ...pushed.map((each) => pushDescription(each, engine.workerId))];
   return { '@type': 'query_descriptions', queryDescriptions };
 }
 

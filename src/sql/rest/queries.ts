@@ -38,7 +38,7 @@ export function socketQuery(asked: Asked): Promise<RestAnswer> {
 export async function closeQuery(asked: Asked): Promise<RestAnswer> {
   const id = textIn(objectIn(asked.request.body), 'queryId');
   if (await callInTime(asked, (call) => closeAnywhere(asked, id, call))) return { status: 200, headers: {}, body: '' };
-  throw invalid(`No open query has the id ${quoted(id)}. It may have ended. TERMINATE ends a lasting query.`);
+  throw invalid(`No open query has the id ${quoted(id)}. It may have ended. TERMINATE ends a persistent query.`);
 }
 
 /** `rest` is `ID/owner`. */

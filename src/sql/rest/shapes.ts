@@ -1,7 +1,7 @@
 /** Types, sources and queries, as ksqlDB's answers show them. */
 
 import type { Field, QueryInfo, QueryState, SourceInfo, TypeSchema } from '../../contracts/sql-http.ts';
-import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
+import type { Catalog, PersistentQuery } from '../catalog/catalog.ts';
 import type { Source, SourceColumn } from '../catalog/source.ts';
 import type { Call, QueryStatus, SqlEngine } from '../cluster/engine.ts';
 import { clientTypeOf } from '../formats/carriers.ts';
@@ -37,15 +37,15 @@ export function byName<Item extends { readonly name: string }>(items: Iterable<I
   return [...items].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-export interface Watched extends LastingQuery {
+export interface Watched extends PersistentQuery {
   readonly status: QueryStatus;
 }
 
 /** Returns the queries with their statuses, in the order of their creation. One that has ended meanwhile is left out. */
-export async function watched(engine: SqlEngine, queries: Iterable<LastingQuery>, call: Call): Promise<Watched[]> {
+export async function watched(engine: SqlEngine, queries: Iterable<PersistentQuery>, call: Call): Promise<Watched[]> {
   const byId = new Map(Array.from(queries, (query) => [query.id, query]));
   const statuses = byId.size === 0 ? [] : await engine.statuses(call, [...byId.keys()]);
-  return statuses.map((status) => ({ ...(byId.get(status.id) as LastingQuery), status }));
+  return statuses.map((status) => ({ ...(byId.get(status.id) as PersistentQuery), status }));
 }
 
 export function queryInfoOf({ id, statement, plan: { sink }, status }: Watched): QueryInfo {

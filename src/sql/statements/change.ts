@@ -1,6 +1,6 @@
 /** The statements that change the catalog. Each creates the topics and schemas that it needs, and returns its edits. */
 import { FlotillaError } from '../../base/errors.ts';
-import { edits, type LastingQuery } from '../catalog/catalog.ts';
+import { edits, type PersistentQuery } from '../catalog/catalog.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import { resolveType } from '../expressions/type-names.ts';
 import { sourcesOf } from '../plan/steps.ts';
@@ -60,7 +60,7 @@ async function drop({ target, sourceKind, ifExists, deletesTopic }: StatementOf<
 }
 
 /** A query needs no declaration to read a topic, or to write dead letters to it. */
-function usesTopic({ plan }: LastingQuery, topic: string): boolean {
+function usesTopic({ plan }: PersistentQuery, topic: string): boolean {
   return plan.deadLetterTopic === topic || sourcesOf(plan.root).some((source) => source.topic === topic);
 }
 
@@ -91,7 +91,7 @@ const DONE = { TERMINATE: 'terminated', PAUSE: 'paused', RESUME: 'resumed' };
 /** Besides its owner, whoever may write a query's result may control the query. */
 async function control({ action, queryId }: StatementOf<'control'>, context: Context): Promise<Change> {
   const { catalog, topics, owner } = context;
-  const keepsSource = ({ plan }: LastingQuery) => plan.sink === undefined;
+  const keepsSource = ({ plan }: PersistentQuery) => plan.sink === undefined;
   const queries =
     queryId === undefined ? [...catalog.queries.values()].filter((query) => !keepsSource(query)) : [await queryNamed(queryId, context)];
   for (const query of queries) {

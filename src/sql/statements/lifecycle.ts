@@ -1,6 +1,6 @@
 /** What the statements that create, replace and drop have in common. */
 
-import { type Edit, edits, type LastingQuery } from '../catalog/catalog.ts';
+import { type Edit, edits, type PersistentQuery } from '../catalog/catalog.ts';
 import { applicationName } from '../catalog/names.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
@@ -74,13 +74,13 @@ export function checkReplacement(old: Source, next: Source, { catalog }: Context
   if (next.columns.slice(old.columns.length).some(({ role }) => role === 'key')) throw refuse('the key');
 }
 
-type Draft = Pick<LastingQuery, 'statement' | 'target' | 'sources' | 'plan'> & {
+type Draft = Pick<PersistentQuery, 'statement' | 'target' | 'sources' | 'plan'> & {
   readonly prefix: string;
   readonly id?: string | undefined;
 };
 
 export function newQuery({ prefix, ...draft }: Draft, { catalog, owner, host }: Context): { readonly id: string; readonly edits: Edit[] } {
-  if (catalog.queries.size >= MAX_QUERIES) throw new SqlError(`A cluster runs at most ${MAX_QUERIES} lasting queries. Terminate one.`);
+  if (catalog.queries.size >= MAX_QUERIES) throw new SqlError(`A cluster runs at most ${MAX_QUERIES} persistent queries. Terminate one.`);
   const { queryCount } = catalog;
   const id = draft.id ?? `${prefix}_${queryCount}`;
   if (catalog.queries.has(id)) throw new SqlError(`A query has the id ${id} already. Choose another QUERY_ID.`);

@@ -28,7 +28,7 @@ import { type Resolution, resolveQuery } from './resolve.ts';
 import { OFFSET_RESET, TOPIC_PREFIX } from './settings.ts';
 import { checkFormats, encodingOf, formatOf, missingTopic, timestampOf } from './storage.ts';
 
-type Lasting = StatementOf<'createAs' | 'insertSelect'>;
+type PersistentStatement = StatementOf<'createAs' | 'insertSelect'>;
 
 export interface Prepared {
   readonly plan: Plan & { readonly sink: Source };
@@ -38,7 +38,11 @@ export interface Prepared {
 }
 
 /** Plans the statement, and changes nothing. EXPLAIN stops here. The caller needs `right` on the result's topic. */
-export async function prepare(statement: Lasting, context: Context, right: 'describe' | 'write' = 'describe'): Promise<Prepared> {
+export async function prepare(
+  statement: PersistentStatement,
+  context: Context,
+  right: 'describe' | 'write' = 'describe',
+): Promise<Prepared> {
   const properties = new Properties(statement.properties, PROPERTIES[statement.kind]);
   const replaced = statement.kind === 'createAs' ? context.catalog.creatorOf(statement.target.name)?.plan : undefined;
   const resolution = await resolveQuery(statement.query, context, { isPull: false, replaced });
@@ -111,7 +115,7 @@ function withNullKey(sink: Source, { root }: Stored, existing: Source | undefine
   return isNeeded && nullKeyOf(layoutOf(sink, 'key')) !== undefined ? { ...sink, hasNullKey: true } : sink;
 }
 
-export async function startQuery(statement: Lasting, context: Context): Promise<Change> {
+export async function startQuery(statement: PersistentStatement, context: Context): Promise<Change> {
   const { catalog, topics, settings, signal } = context;
   const { name } = statement.target;
   const existing = statement.kind === 'createAs' ? existingOf(statement, context) : undefined;
@@ -173,7 +177,7 @@ export async function startQuery(statement: Lasting, context: Context): Promise<
   };
 }
 
-function queryIdOf({ properties: given }: Lasting): string | undefined {
+function queryIdOf({ properties: given }: PersistentStatement): string | undefined {
   const properties = new Properties(given, PROPERTIES.insertSelect);
   const id = properties.text('QUERY_ID')?.toUpperCase();
   if (id === undefined || (/^\w{1,100}$/.test(id) && !/^(?:INSERTQUERY|CTAS|CSAS|CST)_|^ALL$/.test(id))) return id;
@@ -203,7 +207,7 @@ function sinkOf(
 }
 
 /** Returns a source that INSERT and DELETE may write. */
-export async function writableSource(target: Lasting['target'], context: Context): Promise<Source> {
+export async function writableSource(target: PersistentStatement['target'], context: Context): Promise<Source> {
   const source = await sourceNamed(target, context);
   if (source.isReadOnly) throw new SqlError(`${source.name} is a SOURCE, so it can only be read.`, target);
   if (columnsIn(source, 'header').length > 0) throw new SqlError(`${source.name} has header columns, so it can only be read.`, target);

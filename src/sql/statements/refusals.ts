@@ -1,6 +1,6 @@
 /** Statements run against the whole catalog. Their refusals name only what the caller has typed or may describe. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { Catalog, LastingQuery } from '../catalog/catalog.ts';
+import type { Catalog, PersistentQuery } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import type { Name } from '../syntax/tree.ts';
 import type { Context } from './context.ts';
@@ -16,7 +16,7 @@ export async function sourceNamed(name: Name, context: Context): Promise<Source>
 }
 
 /** @throws SqlError */
-export async function queryNamed(id: Name, context: Context): Promise<LastingQuery> {
+export async function queryNamed(id: Name, context: Context): Promise<PersistentQuery> {
   return context.catalog.findQuery(id.name) ?? (await seenCatalog(context)).query(id);
 }
 
@@ -48,7 +48,7 @@ export function unnamedRefusal(principal: string, right: string, statement: 'DES
 }
 
 /** Returns what follows "first" in a sentence, for queries that stand in a statement's way. */
-export async function adviceToEnd(queries: readonly LastingQuery[], verb: string, context: Context): Promise<string> {
+export async function adviceToEnd(queries: readonly PersistentQuery[], verb: string, context: Context): Promise<string> {
   const seen = (await seenCatalog(context)).queries;
   const ids = queries.map(({ id }) => id).filter((id) => seen.has(id));
   const own = ids.length === 0 ? [] : [`${verb} ${ids.join(', ')}`];

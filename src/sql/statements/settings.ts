@@ -1,4 +1,4 @@
-/** The settings of SET. A lasting query keeps those with which it was made. */
+/** The settings of SET. A persistent query keeps those with which it was made. */
 import { DEFAULT_QUIET_AFTER_MS } from '../../streams/merge/merge.ts';
 import { DEFAULT_MAX_TIME_AHEAD_MS } from '../../streams/task/time-bound.ts';
 import { SqlError, suggestion } from '../errors.ts';

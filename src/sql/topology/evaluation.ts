@@ -1,4 +1,4 @@
-/** Compiles lists of expressions. Streaming queries and queries that end share these. */
+/** Compiles lists of expressions. Streaming queries and pull queries share these. */
 import type { Checked, CheckedCall, Evaluate, Runtime } from '../expressions/checked.ts';
 import { bind, compileItem } from '../expressions/compile.ts';
 import type { AggregateBody } from '../functions/definition.ts';

@@ -130,14 +130,14 @@ export const WORKER_KEYS = {
   'flotilla.sql.state.dir': {
     type: 'string',
     default: null,
-    doc: "The directory for the local state of lasting queries, and for sinks' unfinished files. Workers can share it. Default: a temporary one.",
+    doc: "The directory for the local state of persistent queries, and for sinks' unfinished files. Workers can share it. Default: a temporary one.",
   },
   'flotilla.sql.functions': { type: 'list', default: [], doc: 'The files of the modules that export your own SQL functions.' },
   'flotilla.sql.lasting.memory.mb': {
     type: 'int',
     default: 32,
     min: 8,
-    doc: 'The MiB for the caches and buffers of each lasting query on this worker.',
+    doc: 'The MiB for the caches and buffers of each persistent query on this worker.',
   },
   'flotilla.sql.max.open.queries': {
     type: 'int',

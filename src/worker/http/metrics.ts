@@ -19,7 +19,7 @@ const OF_A_TASK: readonly (readonly [name: string, help: string, read: (status: 
 ];
 
 const OF_A_QUERY = [
-  ['tasks', 'tasks', "A lasting query's tasks on this worker."],
+  ['tasks', 'tasks', "A persistent query's tasks on this worker."],
   ['lag', 'lag_records', 'How many records they are behind.'],
   ['records', 'records_total', 'Records that they have read.'],
   ['failed', 'failed_rows_total', 'Rows that could not be read, or on which an expression failed.'],
@@ -69,18 +69,19 @@ export function metricsOf(statuses: ReadonlyMap<string, Status>, sql?: EngineMet
   ].join('');
 }
 
-function sqlFamilies({ lasting, open, memoryBytes, totals }: EngineMetrics): string[] {
-  const states = lasting.flatMap(({ id, state }) =>
+function sqlFamilies({ persistent, open, memoryBytes, totals }: EngineMetrics): string[] {
+  const states = persistent.flatMap(({ id, state }) =>
     ['RUNNING', 'PAUSED', 'ERROR'].map((each): Sample => [{ query: id, state: each.toLowerCase() }, Number(each === state)]),
   );
-  const kinds = Object.entries(open).map(([kind, count]): Sample => [{ kind }, count]);
+  // Dashboards know pull queries by the label `finite`.
+  const kinds = Object.entries(open).map(([kind, count]): Sample => [{ kind: kind === 'pull' ? 'finite' : kind }, count]);
   return [
-    family('flotilla_sql_query_state', '1 for the state of a lasting query on this worker, and 0 for the others.', states),
+    family('flotilla_sql_query_state', '1 for the state of a persistent query on this worker, and 0 for the others.', states),
     ...OF_A_QUERY.map(([field, name, help]) =>
       family(
         `flotilla_sql_query_${name}`,
         help,
-        lasting.map((query) => [{ query: query.id }, query[field]]),
+        persistent.map((query) => [{ query: query.id }, query[field]]),
       ),
     ),
     family('flotilla_sql_open_queries', 'SELECT and PRINT statements that are running, by kind.', kinds),

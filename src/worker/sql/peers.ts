@@ -1,4 +1,4 @@
-/** A worker's calls to the other workers: for the state of lasting queries, and to close a query that one of them has. */
+/** A worker's calls to the other workers: for the state of persistent queries, and to close a query that one of them has. */
 import type { IncomingMessage } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';

@@ -1,4 +1,4 @@
-/** SQL in a worker. It is loaded at the first call, or when the cluster has a lasting query. A worker without SQL pays nothing. */
+/** SQL in a worker. It is loaded at the first call, or when the cluster has a persistent query. A worker without SQL pays nothing. */
 import { abortable } from '../../base/abort.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';

@@ -1,4 +1,4 @@
-/** Where a worker keeps the local state of lasting queries. It is a cache, which their changelogs can fill again. */
+/** Where a worker keeps the local state of persistent queries. It is a cache, which their changelogs can fill again. */
 import { lstat, mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';

@@ -12,7 +12,7 @@ function rowsOf(columns: string, kind: Rows['kind'], lines: readonly string[] = 
     columnNames,
     columnTypes: parts.map(([, type = '']) => type),
     keyColumns,
-    isPush: kind !== 'finite',
+    isPush: kind !== 'pull',
     isTable: kind === 'table',
   });
   rows.add(lines);
@@ -30,7 +30,7 @@ test('a table replaces a row in its place, and tells apart keys that a double wo
 });
 
 test.each([
-  ['finite', 0, MAX_ROWS - 1],
+  ['pull', 0, MAX_ROWS - 1],
   ['stream', MAX_ROWS + 4, 5],
   ['table', 5, MAX_ROWS + 4],
 ] as const)('of too many rows, a %s result shows those from %i to %i', (kind, first, last) => {
@@ -57,13 +57,13 @@ test.each([
   ['*CITY:STRING *WINDOWSTART:BIGINT N:BIGINT *WINDOWEND:BIGINT', { kind: 'lines', time: 1, label: 0, value: 2 }],
   ['PRICE:DOUBLE DAY:DATE', { kind: 'lines', time: 1, label: NONE, value: 0 }],
 ])('the chart of %s is %j', (columns, plot) => {
-  expect(defaultPlot(rowsOf(columns, 'finite').columns)).toMatchObject(plot);
+  expect(defaultPlot(rowsOf(columns, 'pull').columns)).toMatchObject(plot);
 });
 
 test('lines are sorted by time, bars sum their rows, and both skip what is no number', () => {
   const at = (second: number) => `"1970-01-01T00:00:0${second}.000"`;
   const lines = [`[${at(2)},"a",-1]`, `[${at(1)},"a",3]`, `[${at(3)},"a",null]`, `[${at(4)},"a","NaN"]`, `[${at(1)},"b",9007199254740993]`];
-  const { shown, columns } = rowsOf('T:TIMESTAMP L:STRING V:DOUBLE', 'finite', lines);
+  const { shown, columns } = rowsOf('T:TIMESTAMP L:STRING V:DOUBLE', 'pull', lines);
   const plot = defaultPlot(columns);
   expect(linesOf(shown, plot).series[0]?.points.join(' ')).toBe('1000,3 2000,-1');
   expect(barsOf(shown, plot).map(({ label, value, text }) => [label, text ?? value])).toEqual([
@@ -74,7 +74,7 @@ test('lines are sorted by time, bars sum their rows, and both skip what is no nu
 
 test('a CSV file keeps digits, tells null from an empty text, and has no formula', () => {
   const lines = ['[9007199254740993,"=1+1",[1.50,2]]', '[-1.0E-7,"a\\"b\\n@c",null]', '[null,"",true]'];
-  expect(csvOf(rowsOf('N:DOUBLE =T:STRING L:ARRAY', 'finite', lines)).split('\r\n')).toEqual([
+  expect(csvOf(rowsOf('N:DOUBLE =T:STRING L:ARRAY', 'pull', lines)).split('\r\n')).toEqual([
     "\ufeffN,'=T,L",
     `9007199254740993,'=1+1,"[1.50,2]"`,
     `-1.0E-7,"a""b\n'@c",`,

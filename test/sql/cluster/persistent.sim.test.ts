@@ -1,9 +1,9 @@
-/** The life of lasting queries on several workers. */
+/** The life of persistent queries on several workers. */
 import { expect, it, vi } from 'vitest';
 import type { Client } from '../../../src/client/index.ts';
 import { CATALOG_TOPIC } from '../../../src/contracts/sql-state.ts';
 import { APPLICATION_PREFIX, applicationName } from '../../../src/sql/catalog/names.ts';
-import { LastingQueries } from '../../../src/sql/cluster/persistent.ts';
+import { PersistentQueries } from '../../../src/sql/cluster/persistent.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { callOf, EARLIEST, sleep, withWorkers } from './workers.ts';
 
@@ -68,14 +68,14 @@ it('gives no task to a worker that has not heard of the replacement', () =>
     await workers.run(SOURCE + plus(10));
     await workers.start(2);
     await workers.spread();
-    const { reconcile } = LastingQueries.prototype;
-    using _deaf = vi.spyOn(LastingQueries.prototype, 'reconcile').mockImplementation(function (this: LastingQueries) {
+    const { reconcile } = PersistentQueries.prototype;
+    using _deaf = vi.spyOn(PersistentQueries.prototype, 'reconcile').mockImplementation(function (this: PersistentQueries) {
       const [runner] = this.runners.values();
       if (runner?.running?.instance.handler !== workers.get(2).stateHandler(runner?.query.application ?? '')) reconcile.call(this);
     });
     await workers.run(plus(20) + insert(1));
     expect(await valuesOf(cluster, 'PLUS', 6)).toEqual(KEYS.map(() => [21]));
-    expect([1, 2].map((id) => workers.get(id).metrics.lasting[0]?.tasks)).toEqual([4, 0]);
+    expect([1, 2].map((id) => workers.get(id).metrics.persistent[0]?.tasks)).toEqual([4, 0]);
     expect(workers.log).toContainEqual(expect.objectContaining({ id: 2, event: 'streams.instance-outdated' }));
   }));
 
@@ -114,7 +114,7 @@ it('deletes what a query leaves, also if its worker dies, but nothing of a query
     await cluster.until(() => expect([1, 2].map((id) => workers.folders.get(id)!.size)).toEqual([1, 1]));
 
     void workers.run('TERMINATE ALL;').catch(() => {});
-    await cluster.until(() => workers.get(2).metrics.lasting.length === 0);
+    await cluster.until(() => workers.get(2).metrics.persistent.length === 0);
     for (const id of [1, 2]) workers.kill(id);
     const producer = client.producer();
     const mark = { key: 'writer/newer', value: '{"version":1}' };

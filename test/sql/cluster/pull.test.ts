@@ -4,7 +4,10 @@ import { dataOf } from '../../../src/sql/cluster/pull.ts';
 test('a scan of stored state starts the watch of its rights, and a get does not', async () => {
   const after = vi.fn(() => ({ cancel() {} }));
   const { signal } = new AbortController();
-  const parts = { topics: { site: { environment: { after } } }, lasting: { storedTable: () => ({ get: async () => [], scan: () => [] }) } };
+  const parts = {
+    topics: { site: { environment: { after } } },
+    persistent: { storedTable: () => ({ get: async () => [], scan: () => [] }) },
+  };
   const table = dataOf(parts as never, {} as never, { signal } as never).stored({ name: 'T', statement: 'CREATE', topic: 't' } as never);
   await table?.get(1, undefined, signal);
   expect(after).not.toHaveBeenCalled();

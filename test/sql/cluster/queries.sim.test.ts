@@ -1,4 +1,4 @@
-/** Queries that end, on topics and on the state of all workers, and the room that open queries share. */
+/** Pull queries, on topics and on the state of all workers, and the room that open queries share. */
 import { expect, it, vi } from 'vitest';
 import { partitionForKey } from '../../../src/client/index.ts';
 import { callOf, EARLIEST, rowsOf, sleep, withWorkers } from './workers.ts';
@@ -117,7 +117,7 @@ it('refuses what passes a limit, again and again, and has all its room afterward
           message: expect.stringContaining('3 open'),
         });
         for (const query of held) query.close();
-        expect(workers.get().metrics).toMatchObject({ open: { finite: 0, push: 0, print: 0 }, memoryBytes: 0 });
+        expect(workers.get().metrics).toMatchObject({ open: { pull: 0, push: 0, print: 0 }, memoryBytes: 0 });
       }
       const windows =
         'SELECT k, COUNT(*) FROM s WINDOW TUMBLING (SIZE 1 SECOND, GRACE PERIOD 0 SECONDS) GROUP BY k EMIT CHANGES LIMIT 1000;';

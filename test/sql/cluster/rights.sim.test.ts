@@ -281,7 +281,7 @@ it('shows no literal and no record to a user who may only describe', () =>
       expect(answers).toMatchObject([{ status: 200 }, { status: 200 }]);
       return [...new Set(JSON.stringify(answers).match(/(?<=private-)\w+/g))].sort();
     };
-    await cluster.until(() => workers.get().metrics.lasting.some(({ state }) => state === 'ERROR'));
+    await cluster.until(() => workers.get().metrics.persistent.some(({ state }) => state === 'ERROR'));
     expect(await seenBy(alice)).toEqual(['key', 'note', 'row', 'salt']);
     expect(await seenBy(bob)).toEqual([]);
     await expect(workers.open('SELECT * FROM `a-sales`;', bob)).rejects.toMatchObject(DENIED);

@@ -93,7 +93,8 @@ export class Workers {
 
   /** Waits until each worker runs a task of each query. */
   async spread(): Promise<void> {
-    const isBusy = (id: number) => this.get(id).metrics.lasting.length > 0 && this.get(id).metrics.lasting.every(({ tasks }) => tasks > 0);
+    const isBusy = (id: number) =>
+      this.get(id).metrics.persistent.length > 0 && this.get(id).metrics.persistent.every(({ tasks }) => tasks > 0);
     await this.#cluster.until(() => [...this.processes.keys()].every(isBusy), '1m');
   }
 

@@ -1,4 +1,4 @@
-/** A catalog with topics and stored tables in memory, for queries that end. It notes what they read. */
+/** A catalog with topics and stored tables in memory, for pull queries. It notes what they read. */
 import { Readable } from 'node:stream';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { partitionForKey } from '../../../src/client/index.ts';
@@ -6,7 +6,7 @@ import { MemoryRegistry } from '../../../src/sql/cases/registry.ts';
 import { Catalog, type Entry } from '../../../src/sql/catalog/catalog.ts';
 import type { Source } from '../../../src/sql/catalog/source.ts';
 import type { Batch, Data, Extent, Memory, StoredRow, StoredTable } from '../../../src/sql/pull/data.ts';
-import { deleteRows, type FinitePlan, planFinite } from '../../../src/sql/pull/query.ts';
+import { deleteRows, type PullPlan, planPull } from '../../../src/sql/pull/query.ts';
 import { changeOf, isChanging } from '../../../src/sql/statements/change.ts';
 import type { Context, Topics } from '../../../src/sql/statements/context.ts';
 import { insertValues } from '../../../src/sql/statements/insert.ts';
@@ -117,8 +117,8 @@ export class World implements Data {
     }
   }
 
-  async plan(sql: string): Promise<FinitePlan> {
-    return planFinite((this.#session.parse(`${sql};`) as StatementOf<'query'>).query, this.context);
+  async plan(sql: string): Promise<PullPlan> {
+    return planPull((this.#session.parse(`${sql};`) as StatementOf<'query'>).query, this.context);
   }
 
   memory(): Memory {

@@ -87,7 +87,7 @@ it('follows the table and the catalog, counts each lookup, and asks for the righ
     await ask(site, sql);
     const { queries, rowsReturned } = engine.metrics.totals;
     expect(await ask(site, sql)).toContain('["a",0.5,1]');
-    expect(engine.metrics).toMatchObject({ open: { finite: 0 }, totals: { queries: queries + 1, rowsReturned: rowsReturned + 1 } });
+    expect(engine.metrics).toMatchObject({ open: { pull: 0 }, totals: { queries: queries + 1, rowsReturned: rowsReturned + 1 } });
 
     await site.ksql("INSERT INTO s (name, x) VALUES ('a', 1);");
     await cluster.until(async () => (await ask(site, sql)).includes('["a",1.5,2]'));

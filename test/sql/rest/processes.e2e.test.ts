@@ -49,7 +49,7 @@ afterAll(async () => {
   directory[Symbol.dispose]();
 });
 
-it('a worker joins the lasting queries without a call, in a folder of its own, and any address answers a pull query', async () => {
+it('a worker joins the persistent queries without a call, in a folder of its own, and any address answers a pull query', async () => {
   expect(await second.says(/"directory":"([^"]+)"/)).toMatch(/worker-2.queries$/);
   const ids = [...'abcdefgh'];
   await post(broker, '/ksql', { ksql: `INSERT INTO orders VALUES ${ids.map((id) => `('${id}', 9007199254740993)`).join()};` });
@@ -162,7 +162,7 @@ it("connectors cannot touch SQL's state or its functions, and functions come fro
   expect(existsSync(directory.join('data/sql-state/x'))).toBe(false);
 });
 
-it('`flotilla dev` starts its worker at once if the kept data has a lasting query, and again for a call that follows its death', async () => {
+it('`flotilla dev` starts its worker at once if the kept data has a persistent query, and again for a call that follows its death', async () => {
   const { ended } = await follow(worker, PUSH);
   expect(await second.end('SIGTERM')).toBe(0);
   expect(await ended).toContain('"error_code":50300');

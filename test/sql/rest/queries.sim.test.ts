@@ -81,8 +81,8 @@ it('shows tombstones, keys and failed rows to those who ask', () =>
     expect(lines.filter((line) => !('failedRows' in line))).toEqual([['a', null], { tombstone: ['a', null] }]);
     expect(lines.length).toBeGreaterThan(10);
     expect([old.text.includes('\n\n\n'), JSON.parse(old.text).at(-1)]).toEqual([true, { finalMessage: 'Query Completed' }]);
-    const finite = await site.call('POST /query-stream', { sql: 'SELECT 1 / 0;', properties: OURS }, { accept: 'application/json' });
-    expect(finite.json()).toMatchObject([{ isPush: false }, [null], { failedRows: 1, firstFailure: expect.stringContaining('zero') }]);
+    const pull = await site.call('POST /query-stream', { sql: 'SELECT 1 / 0;', properties: OURS }, { accept: 'application/json' });
+    expect(pull.json()).toMatchObject([{ isPush: false }, [null], { failedRows: 1, firstFailure: expect.stringContaining('zero') }]);
   }));
 
 it('a query gives its room back when its client goes, and says why it has failed', () =>

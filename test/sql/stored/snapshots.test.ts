@@ -1,4 +1,4 @@
-/** An upgrade never changes what a lasting query computes. */
+/** An upgrade never changes what a persistent query computes. */
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';

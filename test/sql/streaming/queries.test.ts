@@ -1,4 +1,4 @@
-/** What lasting queries write. */
+/** What persistent queries write. */
 import { describe, expect, test } from 'vitest';
 import { type Case, readCases } from '../../../src/sql/cases/case-file.ts';
 import { runCase } from '../../../src/sql/cases/run-case.ts';

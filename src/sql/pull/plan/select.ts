@@ -1,4 +1,4 @@
-/** Plans a SELECT that ends, clause by clause. */
+/** Plans a pull query, clause by clause. */
 import { firstColumnOf, PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../../catalog/source.ts';
 import { SqlError } from '../../errors.ts';
 import { check, checkCondition } from '../../expressions/check.ts';
@@ -30,9 +30,9 @@ export function planSelect(query: Query, outside: Surroundings, use: Use = 'resu
   const { planner } = outside;
   planner.count(query);
   if (query.emit !== undefined)
-    throw new SqlError('A query that ends cannot hold one with EMIT. Put EMIT at the very end, or leave it out.', query);
+    throw new SqlError('A pull query cannot hold one with EMIT. Put EMIT at the very end, or leave it out.', query);
   if (query.partitionBy[0] !== undefined)
-    throw new SqlError('PARTITION BY sets the key of a stream, and a query that ends makes none. Leave it out.', query.partitionBy[0]);
+    throw new SqlError('PARTITION BY sets the key of a stream, and a pull query makes none. Leave it out.', query.partitionBy[0]);
   const around = { ...outside, views: viewsOf(query, outside.views) };
   for (const named of query.with) planner.viewSites.set(named.query, { owner: query, outer: around.outer });
   const sources = planFrom(query, around);

@@ -1,4 +1,4 @@
-/** The plan of a query that ends. It is never stored. Each step gives rows of `width` values, in which unused columns may be null. */
+/** The plan of a pull query. It is never stored. Each step gives rows of `width` values, in which unused columns may be null. */
 import type { Source } from '../../catalog/source.ts';
 import type { Checked, CheckedCall } from '../../expressions/checked.ts';
 import { columnAt } from '../../plan/fields.ts';
