@@ -117,13 +117,13 @@ async function describe(client: Client, name: string, topology: Manifest, signal
  */
 export async function renewOffsets(client: Client, name: string, offsets: readonly GroupOffset[], signal: AbortSignal): Promise<void> {
   for (const { topic, topicId, partition } of offsets) {
-    const writerOf = (piece: string) => client.producer({ transactionalId: streamsNames.writer(name, piece, partition) });
+    const writerOf = (subtopology: string) => client.producer({ transactionalId: streamsNames.writer(name, subtopology, partition) });
     await using first = writerOf(topic);
     await first.initTransactions({ signal });
     // Without a manifest no task has started, and one that starts later fences the ids of all its topics.
     const manifest = await manifestOf(client, name, signal).catch(unless('UNKNOWN_TOPIC_OR_PARTITION', undefined));
-    const piece = manifest?.pieces.find(({ inputs }) => inputs.includes(topic))?.name ?? topic;
-    await using own = piece === topic ? undefined : writerOf(piece);
+    const subtopology = manifest?.pieces.find(({ inputs }) => inputs.includes(topic))?.name ?? topic;
+    await using own = subtopology === topic ? undefined : writerOf(subtopology);
     await own?.initTransactions({ signal });
     const [offset] = await client.admin.groups.stableOffsets(name, [{ topicId, partition }], { signal });
     if (offset === undefined) continue;

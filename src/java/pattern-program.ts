@@ -89,7 +89,7 @@ export class Program {
         this.#compile(node.body);
         this.#add({ kind: 'accept' });
         inner.to = this.code.length;
-        inner.reach = node.kind === 'behind' ? reachOf(this.code, start) : Number.POSITIVE_INFINITY;
+        inner.reach = node.kind === 'behind' ? topicAccessOf(this.code, start) : Number.POSITIVE_INFINITY;
       }
     }
   }
@@ -137,7 +137,7 @@ function rememberingAscii(test: CharacterTest): CharacterTest {
 }
 
 /** An upper bound on the UTF-16 units that the instructions from `start` on can match. */
-function reachOf(code: readonly Instruction[], start: number): number {
+function topicAccessOf(code: readonly Instruction[], start: number): number {
   const body = code.slice(start);
   const isEndless = body.some((each, at) => each.kind === 'reference' || (each.kind === 'jump' && each.to <= start + at));
   return isEndless ? Number.POSITIVE_INFINITY : 2 * body.filter((each) => each.kind === 'character').length;

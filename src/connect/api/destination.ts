@@ -1,7 +1,8 @@
 /** The worker's own cluster, for a source that brings topics and groups along. Each call needs the rights of the connector's owner. */
 import type { RawConfig } from './settings.ts';
 
-export interface TopicWish {
+/** A topic that a source needs. */
+export interface DestinationTopicSpec {
   readonly name: string;
   /** The topic gets at least this many. */
   readonly partitions: number;
@@ -10,6 +11,9 @@ export interface TopicWish {
   /** Default: none. */
   readonly configs?: RawConfig | undefined;
 }
+
+/** @deprecated Use {@link DestinationTopicSpec}. */
+export type TopicWish = DestinationTopicSpec;
 
 /** An offset in a partition. */
 export interface Position {
@@ -25,7 +29,7 @@ export interface Destination {
    * Creates the topic, or changes what differs. Returns the cluster's reason for each setting that it refuses, by key.
    * @throws FlotillaError TOPIC_AUTHORIZATION_FAILED, INVALID_TOPIC_EXCEPTION, INVALID_REPLICATION_FACTOR
    */
-  ensureTopic(wish: TopicWish): Promise<RawConfig>;
+  ensureTopic(spec: DestinationTopicSpec): Promise<RawConfig>;
   /**
    * Moves a consumer group's offsets forwards, and never backwards. Returns false and changes nothing if the group has members.
    * @throws FlotillaError GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED

@@ -83,7 +83,7 @@ async function route(parts: RestParts, { method, url, mediaType, body, caller, s
   if (handle === undefined) return failure(405, `This path takes only ${allow}.`, { allow });
   const [name = '', task = ''] = segments.filter((_, at) => found.pattern[at] === '*');
   const query = queryOf(search);
-  const asked = {
+  const context = {
     name,
     task,
     query,
@@ -91,7 +91,7 @@ async function route(parts: RestParts, { method, url, mediaType, body, caller, s
     hasDetails: flagOf(query, 'details'),
     body: () => objectIn(body, mediaType),
   };
-  return answerOf(await handle({ ...parts, ...asked }));
+  return answerOf(await handle({ ...parts, ...context }));
 }
 
 function answerOf({ status, body, location, warnings = [] }: Reply): RestAnswer {

@@ -5,7 +5,7 @@ import type { LogLevel } from '../../base/environment.ts';
 import { quoted } from '../../base/format-value.ts';
 import { announceLogLevel } from '../cluster/log-level.ts';
 import { textAt } from './bodies.ts';
-import { type Asked, ok, type Reply, RestError, type Routes } from './route.ts';
+import { ok, type Reply, type RequestContext, RestError, type Routes } from './route.ts';
 
 /** Log4j's levels, each with the nearest of ours. */
 const LEVELS = new Map<string, LogLevel>([
@@ -20,27 +20,27 @@ const LEVELS = new Map<string, LogLevel>([
 ]);
 
 export const loggerRoutes: Routes = {
-  '/admin/loggers': { GET: async (asked) => ok({ root: await levelOf(asked) }) },
+  '/admin/loggers': { GET: async (context) => ok({ root: await levelOf(context) }) },
   '/admin/loggers/*': {
-    async GET(asked) {
-      const level = await levelOf(asked);
-      requireRoot(asked.name);
+    async GET(context) {
+      const level = await levelOf(context);
+      requireRoot(context.name);
       return ok(level);
     },
     PUT: setLevel,
   },
 };
 
-async function levelOf(asked: Asked) {
-  await new Rights(asked, asked.call.caller).require('describe-configs', 'cluster', undefined, asked.call.signal);
-  const { level, changedMs } = asked.logLevel.get();
+async function levelOf(context: RequestContext) {
+  await new Rights(context, context.call.caller).require('describe-configs', 'cluster', undefined, context.call.signal);
+  const { level, changedMs } = context.logLevel.get();
   return { level: level.toUpperCase(), last_modified: changedMs ?? null };
 }
 
-async function setLevel(asked: Asked): Promise<Reply> {
-  const { name, query, call, logLevel, log } = asked;
-  await new Rights(asked, call.caller).require('alter-configs', 'cluster', undefined, call.signal);
-  const given = textAt(asked.body().get('level'), 'level');
+async function setLevel(context: RequestContext): Promise<Reply> {
+  const { name, query, call, logLevel, log } = context;
+  await new Rights(context, call.caller).require('alter-configs', 'cluster', undefined, call.signal);
+  const given = textAt(context.body().get('level'), 'level');
   if (given === null) throw new RestError(400, 'The body needs the form {"level": "DEBUG"}.');
   const level = LEVELS.get(given.toUpperCase());
   if (level === undefined) throw new RestError(404, `There is no level ${quoted(given)}. Use DEBUG, INFO, WARN or ERROR.`);
@@ -48,7 +48,7 @@ async function setLevel(asked: Asked): Promise<Reply> {
   const scope = query.get('scope')?.[0]?.toLowerCase() === 'cluster' ? 'cluster' : 'worker';
   log.warn('connect.log-level-set', { to: level, scope, principal: call.caller.principal });
   if (scope === 'cluster') {
-    await announceLogLevel(asked.client, level, call.signal);
+    await announceLogLevel(context.client, level, call.signal);
     return { status: 204 };
   }
   logLevel.set(level);

@@ -4,7 +4,7 @@ import { RELEASE } from '../../base/release.ts';
 import type { KeyInfo, PluginInfo, Validation } from '../task/inspector.ts';
 import { configIn } from './bodies.ts';
 import { preview } from './preview.ts';
-import { type Asked, flagOf, ok, type Reply, RestError, type Routes } from './route.ts';
+import { flagOf, ok, type Reply, type RequestContext, RestError, type Routes } from './route.ts';
 
 /** Kafka lists plugins in this order. */
 const KINDS: readonly PluginInfo['type'][] = ['sink', 'source', 'transformation', 'predicate', 'converter'];
@@ -13,12 +13,12 @@ const INVISIBLE: readonly KeyInfo['type'][] = ['prefix', 'ignored', 'unsupported
 
 export const pluginRoutes: Routes = {
   '/connector-plugins': { GET: list },
-  '/connector-plugins/*/config': { GET: async (asked) => ok(definitionsOf((await described(asked, 404)).keys.filter(isVisible))) },
+  '/connector-plugins/*/config': { GET: async (context) => ok(definitionsOf((await described(context, 404)).keys.filter(isVisible))) },
   '/connector-plugins/*/config/validate': { PUT: validate },
   '/connector-plugins/*/preview': { POST: preview },
 };
 
-async function list({ inspector, query, call, hasDetails }: Asked): Promise<Reply> {
+async function list({ inspector, query, call, hasDetails }: RequestContext): Promise<Reply> {
   const all = (await inspector.plugins(call.signal)).toSorted((a, b) => (a.class < b.class ? -1 : 1));
   const kinds = flagOf(query, 'connectorsOnly', true) ? KINDS.slice(0, 2) : KINDS;
   const shown = ({ class: className, type, version = RELEASE, name, names, doc, guarantee }: PluginInfo) => ({
@@ -30,22 +30,22 @@ async function list({ inspector, query, call, hasDetails }: Asked): Promise<Repl
   return ok(kinds.flatMap((kind) => all.filter(({ type }) => type === kind)).map(shown));
 }
 
-async function described({ inspector, name, call }: Asked, statusIfUnknown: number) {
+async function described({ inspector, name, call }: RequestContext, statusIfUnknown: number) {
   const plugin = await inspector.describe(name, call.signal);
   if (plugin !== undefined) return plugin;
   throw new RestError(statusIfUnknown, `Unknown plugin ${quoted(name)}. GET /connector-plugins?connectorsOnly=false lists them.`);
 }
 
-async function validate(asked: Asked): Promise<Reply> {
-  const config = { 'connector.class': asked.name, ...configIn(asked.body()) };
-  const { names, type } = await described(asked, 400);
+async function validate(context: RequestContext): Promise<Reply> {
+  const config = { 'connector.class': context.name, ...configIn(context.body()) };
+  const { names, type } = await described(context, 400);
   const given = config['connector.class'].trim();
   if (!names.includes(given))
-    throw new RestError(400, `Included connector type ${quoted(given)} does not match request type ${asked.name}`);
-  if (type !== 'source' && type !== 'sink') throw new RestError(400, `${asked.name} is a ${type}. Validate a connector that uses it.`);
-  const validation = await asked.connectors.validate(config, asked.call, flagOf(asked.query, 'connect', true));
+    throw new RestError(400, `Included connector type ${quoted(given)} does not match request type ${context.name}`);
+  if (type !== 'source' && type !== 'sink') throw new RestError(400, `${context.name} is a ${type}. Validate a connector that uses it.`);
+  const validation = await context.connectors.validate(config, context.call, flagOf(context.query, 'connect', true));
   const { problems, guarantee } = validation;
-  const warnings = [...(await asked.connectors.topicWarnings({ type, config }, asked.call)), ...validation.warnings];
+  const warnings = [...(await context.connectors.topicWarnings({ type, config }, context.call)), ...validation.warnings];
   const keys = keysOf(validation);
   const errors = Map.groupBy(problems, ({ key }) => key);
   const invisible = new Set(keys.filter((info) => !isVisible(info)).map(({ key }) => key));
@@ -63,7 +63,7 @@ async function validate(asked: Asked): Promise<Reply> {
     return { definition, value };
   });
   const body = { name: given, error_count: problems.length, groups: [...new Set(keys.map(({ group }) => group))], configs };
-  return { status: 200, body: { ...body, ...(asked.hasDetails && { warnings, guarantee }) }, warnings };
+  return { status: 200, body: { ...body, ...(context.hasDetails && { warnings, guarantee }) }, warnings };
 }
 
 /** Each error needs an entry, also that of a key which no plugin lists. */

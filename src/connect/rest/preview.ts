@@ -5,15 +5,15 @@ import { topicProblem } from '../config/common.ts';
 import type { GivenRecord, Place, ShownRecord } from '../task/preview.ts';
 import { within } from '../task/waits.ts';
 import { configIn, objectAt, textAt } from './bodies.ts';
-import { type Asked, ok, type Reply, RestError } from './route.ts';
+import { ok, type Reply, type RequestContext, RestError } from './route.ts';
 
 const PREVIEW_MS = 15_000;
 
-export async function preview(asked: Asked): Promise<Reply> {
-  const { connectors, environment, call } = asked;
-  const body = only(asked.body(), 'The body', ['config', 'record', 'from']);
+export async function preview(context: RequestContext): Promise<Reply> {
+  const { connectors, environment, call } = context;
+  const body = only(context.body(), 'The body', ['config', 'record', 'from']);
   if (body.has('record') && body.has('from')) throw new RestError(400, 'Give either `record` or `from`.');
-  const config = { 'connector.class': asked.name, ...configIn(objectAt(body.get('config'), 'config')) };
+  const config = { 'connector.class': context.name, ...configIn(objectAt(body.get('config'), 'config')) };
   const record = body.has('record') ? recordIn(objectAt(body.get('record'), 'record')) : undefined;
   const from = body.has('from') ? placeIn(objectAt(body.get('from'), 'from')) : undefined;
   const ask = (signal: AbortSignal) => connectors.preview({ config, record, from }, { ...call, signal });

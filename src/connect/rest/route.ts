@@ -18,7 +18,7 @@ export interface RestParts extends Access {
   };
 }
 
-export interface Asked extends RestParts {
+export interface RequestContext extends RestParts {
   readonly call: Call;
   /** The decoded segments at the stars of the route's path. */
   readonly name: string;
@@ -40,7 +40,7 @@ export interface Reply {
 }
 
 /** By path, such as `/connectors/*`, and then by method. */
-export type Routes = Readonly<Record<string, Readonly<Record<string, (asked: Asked) => Promise<Reply>>>>>;
+export type Routes = Readonly<Record<string, Readonly<Record<string, (context: RequestContext) => Promise<Reply>>>>>;
 
 /** A refusal with its HTTP status. */
 export class RestError extends FlotillaError {
@@ -57,7 +57,7 @@ export function ok(body: unknown): Reply {
 }
 
 /** As in Java, any text but `true` is false. */
-export function flagOf(query: Asked['query'], name: string, fallback = false): boolean {
+export function flagOf(query: RequestContext['query'], name: string, fallback = false): boolean {
   const given = query.get(name)?.[0];
   return given === undefined || given === '' ? fallback : given.toLowerCase() === 'true';
 }

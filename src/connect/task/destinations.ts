@@ -22,17 +22,17 @@ export class Destinations {
   }
 
   /**
-   * Call it before each write. Returns the topic's `max.message.bytes`. `wish` applies if the topic is new.
+   * Call it before each write. Returns the topic's `max.message.bytes`. `spec` applies if the topic is new.
    * @throws FlotillaError TOPIC_AUTHORIZATION_FAILED
    */
-  prepare(topic: string, wish: Partial<TopicSpec> = {}): Promise<number> {
-    return this.#prepare(topic, wish).catch((error: unknown) => refuseWhole(this.#attempt, error, () => ({ writes: [topic] })));
+  prepare(topic: string, spec: Partial<TopicSpec> = {}): Promise<number> {
+    return this.#prepare(topic, spec).catch((error: unknown) => refuseWhole(this.#attempt, error, () => ({ writes: [topic] })));
   }
 
-  async #prepare(topic: string, wish: Partial<TopicSpec>): Promise<number> {
+  async #prepare(topic: string, spec: Partial<TopicSpec>): Promise<number> {
     const { rights, signal } = this.#attempt;
     await rights.require('write', 'topic', topic, signal);
-    const maxBytes = this.#maxBytes.get(topic) ?? (await this.#describe(topic).catch((error: unknown) => this.#create(topic, wish, error)));
+    const maxBytes = this.#maxBytes.get(topic) ?? (await this.#describe(topic).catch((error: unknown) => this.#create(topic, spec, error)));
     if (this.#maxBytes.size >= MAX_REMEMBERED) this.#maxBytes.clear();
     this.#maxBytes.set(topic, maxBytes);
     return maxBytes;
@@ -49,11 +49,11 @@ export class Destinations {
     return numberOf(configs.find(({ key }) => key === 'max.message.bytes')?.value?.trim() ?? '', byteUnits) || Number.POSITIVE_INFINITY;
   }
 
-  async #create(topic: string, wish: Partial<TopicSpec>, error: unknown): Promise<number> {
+  async #create(topic: string, spec: Partial<TopicSpec>, error: unknown): Promise<number> {
     const { client, rights, signal } = this.#attempt;
     if (!(error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error;
     if (!(await rights.allows('create', 'cluster', undefined, signal))) await rights.require('create', 'topic', topic, signal);
-    await client.admin.createTopic({ ...this.#specOf(topic), ...wish, ifNotExists: true }, { signal });
+    await client.admin.createTopic({ ...this.#specOf(topic), ...spec, ifNotExists: true }, { signal });
     return this.#describe(topic);
   }
 }

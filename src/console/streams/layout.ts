@@ -37,9 +37,9 @@ function place(row: Box[], all: readonly Box[]): void {
     .filter((box) => box.row > level)
     .flatMap(({ parents, tables }) => [...parents, ...tables].filter((box) => box.row < level));
   const taken = passing.map(({ column }) => column);
-  const wishOf = ({ parents }: Box) => parents.reduce((sum, { column }) => sum + column, 0) / Math.max(1, parents.length);
-  for (const box of row.toSorted((a, b) => wishOf(a) - wishOf(b))) {
-    box.column = wishOf(box);
+  const idealColumnOf = ({ parents }: Box) => parents.reduce((sum, { column }) => sum + column, 0) / Math.max(1, parents.length);
+  for (const box of row.toSorted((a, b) => idealColumnOf(a) - idealColumnOf(b))) {
+    box.column = idealColumnOf(box);
     while (taken.some((column) => Math.abs(column - box.column) < 1)) box.column += 0.5;
     taken.push(box.column);
   }

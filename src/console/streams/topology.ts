@@ -27,10 +27,10 @@ function textsOf(
 ): [string, string] {
   if (kind === 'to') return [topic, 'output'];
   if (kind !== 'source') return name === undefined ? [kind, ''] : [name, topic === '' ? kind : `${kind} with ${topic}`];
-  const piece = topology.pieces.find(({ inputs }) => inputs.includes(topic));
+  const subtopology = topology.pieces.find(({ inputs }) => inputs.includes(topic));
   const tasks = reports
     .flatMap((report) => report.tasks)
-    .filter(({ task, state }) => state === 'running' && task.startsWith(`${piece?.name}/`));
+    .filter(({ task, state }) => state === 'running' && task.startsWith(`${subtopology?.name}/`));
   const inputs = tasks.flatMap((task) => task.inputs.filter((input) => input.topic === topic));
   const [perSecond, lag] = [
     inputs.reduce((sum, each) => sum + each.recordsPerSecond, 0),

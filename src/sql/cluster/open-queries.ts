@@ -5,7 +5,7 @@ import type { Owner } from '../catalog/catalog.ts';
 import type { Memory } from '../pull/data.ts';
 import type { Batch, Call, OpenQuery } from './calls.ts';
 import type { Site } from './options.ts';
-import { watchReach } from './rights.ts';
+import { watchAccess } from './rights.ts';
 
 /** What a kind of query has prepared. Its batches may be empty. */
 export type Prepared = Omit<OpenQuery, 'id' | 'kind' | 'close'> & { readonly topics: readonly string[] };
@@ -87,7 +87,7 @@ export class OpenQueries {
       const prepared = await prepare(slot);
       const { topics, batches, ...described } = prepared;
       slot.prepared = prepared;
-      if (topics.length > 0) watchReach(this.#site, call.caller, { read: topics, write: [] }, slot.signal).catch(slot.close);
+      if (topics.length > 0) watchAccess(this.#site, call.caller, { read: topics, write: [] }, slot.signal).catch(slot.close);
       return { ...described, id: slot.id, kind, batches: this.#pass(slot, batches), close: () => slot.close() };
     } catch (error) {
       slot.close();

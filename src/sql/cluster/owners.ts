@@ -3,7 +3,7 @@ import { ownerNamed, refuseHandover } from '../../admin/rights.ts';
 import { edits } from '../catalog/catalog.ts';
 import type { Change, Context } from '../statements/context.ts';
 import { isRefusal, queryNamed, seenCatalog, unnamedRefusal } from '../statements/refusals.ts';
-import { reachOf, requireReach } from './rights.ts';
+import { requireAccess, topicAccessOf } from './rights.ts';
 import type { ClusterTopics } from './topics.ts';
 
 /** The query keeps its application, and so its state and offsets. The new revision restarts it, also on workers of older releases. */
@@ -12,7 +12,7 @@ export async function ownerChange(id: string, user: string, context: Context, to
   await topics.rightsOf(caller).require('alter', 'cluster', undefined, signal);
   const query = catalog.queries.get(id) ?? (await queryNamed({ name: id.toUpperCase(), start: 0, end: 0 }, context));
   const owner = await ownerNamed(topics.site, user, caller.host, signal);
-  await requireReach(topics.site, owner, reachOf(query.plan), signal).catch(async (error: unknown) => {
+  await requireAccess(topics.site, owner, topicAccessOf(query.plan), signal).catch(async (error: unknown) => {
     const isUnseen = isRefusal(error) && !(await seenCatalog(context)).queries.has(query.id);
     const right = `read on each topic that ${id} reads, and write on each that it writes`;
     return refuseHandover(topics.site, owner, isUnseen ? unnamedRefusal(owner.principal, right, 'EXPLAIN') : error, signal);

@@ -11,7 +11,7 @@ import type { Catalog, Owner } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import type { Site } from './options.ts';
 import { entryText, logStreamOf, type ProcessingEntry, type RowFailure, rowEntryOf, stopEntryOf } from './processing-entries.ts';
-import { reachOf } from './rights.ts';
+import { topicAccessOf } from './rights.ts';
 
 export interface LoggedQuery {
   readonly id: string;
@@ -117,10 +117,11 @@ export class ProcessingLog {
 
   /** The log, and what is computed from it. An entry about a query on these could make that query fail again, without end. */
   #derivedTopics(): Set<string> {
-    const reaches = Array.from(this.#catalogLog.catalog.queries.values(), ({ plan }) => reachOf(plan));
+    const accesses = Array.from(this.#catalogLog.catalog.queries.values(), ({ plan }) => topicAccessOf(plan));
     const topics = new Set([this.stream.topic]);
     // A set's iterator also visits what is added meanwhile.
-    for (const topic of topics) for (const { read, write } of reaches) if (read.includes(topic)) for (const next of write) topics.add(next);
+    for (const topic of topics)
+      for (const { read, write } of accesses) if (read.includes(topic)) for (const next of write) topics.add(next);
     return topics;
   }
 

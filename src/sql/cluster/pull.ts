@@ -11,7 +11,7 @@ import type { Batch } from './calls.ts';
 import type { Prepared, Slot } from './open-queries.ts';
 import type { PersistentQueries } from './persistent.ts';
 import type { ProcessingLog } from './processing-log.ts';
-import { watchReach } from './rights.ts';
+import { watchAccess } from './rights.ts';
 import { batchesOf, rangesOf, SCAN_BYTES } from './scans.ts';
 import type { ClusterTopics } from './topics.ts';
 import type { SourceWarnings } from './warnings.ts';
@@ -34,7 +34,7 @@ export function dataOf({ topics, persistent, processingLog }: Parts, catalog: Ca
   const { client, environment } = site;
   const watched = new Set<string>();
   const watch = (topic: string) => {
-    if (!watched.has(topic)) watchReach(site, slot.owner, { read: [topic], write: [] }, slot.signal).catch(slot.close);
+    if (!watched.has(topic)) watchAccess(site, slot.owner, { read: [topic], write: [] }, slot.signal).catch(slot.close);
     watched.add(topic);
   };
   return {

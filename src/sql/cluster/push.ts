@@ -24,7 +24,7 @@ import { delaysOf, upstreamOf } from './chains.ts';
 import { Feed, type FeedTopic, type Taker } from './feed.ts';
 import type { Prepared, Slot } from './open-queries.ts';
 import type { ProcessingLog } from './processing-log.ts';
-import { reachOf } from './rights.ts';
+import { topicAccessOf } from './rights.ts';
 import type { ClusterTopics } from './topics.ts';
 import type { SourceWarnings } from './warnings.ts';
 
@@ -52,7 +52,7 @@ export async function preparePush(query: Query, context: Context, parts: Parts, 
   const { root, columns } = pushed;
   const keyPlaces = keyPlacesOf(pushed);
   const results = new Results(pushed, query.limit ?? Number.POSITIVE_INFINITY, slot);
-  const { read } = reachOf({ root });
+  const { read } = topicAccessOf({ root });
   const onFailure = (failure: Failure) => processingLog.rowFailed({ id: slot.id, owner: slot.owner, read }, failure);
   const notes = new FieldNotes();
   const building = { application: 'push', functions, host, registry: context.topics.registry, signal, notes, emit: results.add, onFailure };

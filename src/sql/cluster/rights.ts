@@ -9,12 +9,12 @@ import { type Plan, sourcesOf } from '../plan/steps.ts';
 import type { Site } from './options.ts';
 
 /** The topics that a query reads and writes. */
-export interface Reach {
+export interface TopicAccess {
   readonly read: readonly string[];
   readonly write: readonly string[];
 }
 
-export function reachOf({ root, sink, deadLetterTopic }: Pick<Plan, 'root' | 'sink' | 'deadLetterTopic'>): Reach {
+export function topicAccessOf({ root, sink, deadLetterTopic }: Pick<Plan, 'root' | 'sink' | 'deadLetterTopic'>): TopicAccess {
   return { read: [...new Set(sourcesOf(root).map(({ topic }) => topic))], write: [sink?.topic ?? [], deadLetterTopic ?? []].flat() };
 }
 
@@ -28,17 +28,17 @@ export function refuseHidden(topic: string): void {
 }
 
 /** Asks the brokers, and remembers nothing. @throws FlotillaError TOPIC_AUTHORIZATION_FAILED, OWNER_REMOVED */
-export async function requireReach(site: Site, owner: Owner, reach: Reach, signal: AbortSignal): Promise<void> {
+export async function requireAccess(site: Site, owner: Owner, access: TopicAccess, signal: AbortSignal): Promise<void> {
   const rights = new Rights(site, owner);
   await rights.requireOwner(signal);
-  const needed = (operation: keyof Reach) => reach[operation].map((name) => ({ operation, resourceType: 'topic', name }) as const);
+  const needed = (operation: keyof TopicAccess) => access[operation].map((name) => ({ operation, resourceType: 'topic', name }) as const);
   await rights.requireAll([...needed('read'), ...needed('write')], signal);
 }
 
 /** Resolves when the signal fires. Rejects soon after the owner has lost a right, or was removed. */
-export async function watchReach(site: Site, owner: Owner, reach: Reach, signal: AbortSignal): Promise<void> {
+export async function watchAccess(site: Site, owner: Owner, access: TopicAccess, signal: AbortSignal): Promise<void> {
   for (await pause(site.environment, RIGHTS_MS, signal); !signal.aborted; await pause(site.environment, RIGHTS_MS, signal)) {
-    await requireReach(site, owner, reach, signal).catch((error: unknown) => {
+    await requireAccess(site, owner, access, signal).catch((error: unknown) => {
       // A query outlasts brokers that do not answer.
       if (!signal.aborted && !(error instanceof FlotillaError && error.retriable)) throw error;
     });

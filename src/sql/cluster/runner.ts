@@ -18,7 +18,7 @@ import type { FailureLog } from './failure-log.ts';
 import { FieldReports } from './field-reports.ts';
 import type { Site } from './options.ts';
 import type { LoggedQuery, ProcessingLog } from './processing-log.ts';
-import { reachOf, requireReach, watchReach } from './rights.ts';
+import { requireAccess, topicAccessOf, watchAccess } from './rights.ts';
 import { storedTableOf } from './stored.ts';
 
 const FIRST_RETRY_MS = 500;
@@ -55,7 +55,7 @@ export class Runner {
     this.#catalogLog = catalogLog;
     this.#failures = failures;
     this.#processingLog = processingLog;
-    this.#logged = { id: query.id, owner: query.owner, read: reachOf(query.plan).read, sink: query.plan.sink?.topic };
+    this.#logged = { id: query.id, owner: query.owner, read: topicAccessOf(query.plan).read, sink: query.plan.sink?.topic };
     this.#fields = new FieldReports(site, query);
     this.ended = this.#run(previous);
   }
@@ -100,8 +100,8 @@ export class Runner {
     const site = this.#site;
     const { client, platform, functions, host, directory, limits, url, incidents } = site;
     const { plan, application, revision, owner } = this.query;
-    const reach = reachOf(plan);
-    await requireReach(site, owner, reach, signal);
+    const access = topicAccessOf(plan);
+    await requireAccess(site, owner, access, signal);
     const registry = new Rights(site, owner).registry(signal);
     const onFailure = (failure: Failure) => this.#processingLog.rowFailed(this.#logged, failure);
     const built = await buildTopology(plan, {
@@ -126,7 +126,7 @@ export class Runner {
       abortable(instance.ended, stop).then(() => {
         throw new Error("The worker's client is closed.");
       });
-    await together([untilEnded, (stop) => watchReach(site, owner, reach, stop), (stop) => this.#watchHealth(instance, stop)], signal);
+    await together([untilEnded, (stop) => watchAccess(site, owner, access, stop), (stop) => this.#watchHealth(instance, stop)], signal);
   }
 
   async #watchHealth(instance: StreamsInstance<unknown>, signal: AbortSignal): Promise<void> {

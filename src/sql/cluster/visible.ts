@@ -5,7 +5,7 @@ import { isResult, type Source } from '../catalog/source.ts';
 import { declarerOf } from '../statements/namesakes.ts';
 import { scan } from '../syntax/lexer.ts';
 import type { QueryStatus } from './calls.ts';
-import { reachOf } from './rights.ts';
+import { topicAccessOf } from './rights.ts';
 
 interface CallerRights {
   allowed(operation: 'describe' | 'read' | 'write', topics: Iterable<string>): Promise<Set<string>>;
@@ -14,11 +14,11 @@ interface CallerRights {
 /** The caller sees what it owns, and what has only topics that it may describe. */
 export async function visibleCatalog(catalog: Catalog, caller: Owner, topics: CallerRights): Promise<Catalog> {
   const [sources, queries] = [[...catalog.sources.values()], [...catalog.queries.values()]];
-  const topicsOf = ({ plan }: PersistentQuery) => Object.values(reachOf(plan)).flat();
+  const topicsOf = ({ plan }: PersistentQuery) => Object.values(topicAccessOf(plan)).flat();
   const visible = await topics.allowed('describe', [...sources.map(({ topic }) => topic), ...queries.flatMap(topicsOf)]);
   const readable = await topics.allowed('read', visible);
   const owns = ({ principal }: Owner) => principal === caller.principal;
-  const isOpen = ({ owner, plan }: PersistentQuery) => owns(owner) || reachOf(plan).read.every((topic) => readable.has(topic));
+  const isOpen = ({ owner, plan }: PersistentQuery) => owns(owner) || topicAccessOf(plan).read.every((topic) => readable.has(topic));
   const shownQuery = (query: PersistentQuery): PersistentQuery =>
     isOpen(query) ? query : { ...query, statement: withoutLiterals(query.statement), isRedacted: true };
   const creators = new Map(queries.filter(({ isInsert }) => !isInsert).map((query) => [query.target, query]));
@@ -42,7 +42,7 @@ export async function visibleCatalog(catalog: Catalog, caller: Owner, topics: Ca
 
 /** Even an owner sees only the causes of errors once it may not read the query's topics any more. */
 export async function visibleStatus(status: QueryStatus, { plan }: PersistentQuery, topics: CallerRights): Promise<QueryStatus> {
-  const { read } = reachOf(plan);
+  const { read } = topicAccessOf(plan);
   if (status.errors.length === 0 || (await topics.allowed('read', read)).size === read.length) return status;
   return { ...status, errors: status.errors.map((error) => ({ ...error, message: safeCauseOf(error) })) };
 }

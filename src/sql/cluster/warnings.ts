@@ -10,7 +10,7 @@ import type { FailureLog } from './failure-log.ts';
 import type { LateLog } from './late-log.ts';
 import type { Site } from './options.ts';
 import type { PersistentQueries } from './persistent.ts';
-import { reachOf } from './rights.ts';
+import { topicAccessOf } from './rights.ts';
 
 interface Parts {
   readonly site: Site;
@@ -55,7 +55,8 @@ export class SourceWarnings {
     const writers = Map.groupBy(queries.values(), ({ plan }) => plan.sink?.topic);
     const topics = new Set([topic]);
     // A set's iterator also visits what is added meanwhile.
-    for (const each of topics) for (const { plan } of writers.get(each) ?? []) for (const read of reachOf(plan).read) topics.add(read);
+    for (const each of topics)
+      for (const { plan } of writers.get(each) ?? []) for (const read of topicAccessOf(plan).read) topics.add(read);
     const feeding = [...topics].flatMap((each) => writers.get(each) ?? []);
     const isOwn = ({ target, isInsert }: PersistentQuery) => target === name && !isInsert;
     const subjectOf = (query: PersistentQuery) => (isOwn(query) ? `its query ${query.id}` : 'a query upstream');

@@ -17,7 +17,7 @@ import { type Lookup, lookupOf } from './lookup.ts';
 import { decorrelatedPlan } from './plan/decorrelation.ts';
 import { explainPlan } from './plan/explain.ts';
 import { InnerScope } from './plan/names.ts';
-import { Planner, type Surroundings } from './plan/planner.ts';
+import { Planner, type QueryScope } from './plan/planner.ts';
 import { prunedPlan } from './plan/pruning.ts';
 import { sourceRelation } from './plan/relations.ts';
 import { planSelect, planWhere } from './plan/select.ts';
@@ -58,7 +58,7 @@ export interface PullPlan {
 
 /** It checks that the caller may read each source. @throws SqlError, and what `context.topics` throws */
 export function planPull(given: Query, context: Context): Promise<PullPlan> {
-  return withSurroundings(given, context, (query, around) => pullPlanOf(query, around, context));
+  return withOutermostScope(given, context, (query, around) => pullPlanOf(query, around, context));
 }
 
 function pullPlanOf(query: Query, around: Outermost, context: Context): PullPlan {
@@ -105,13 +105,13 @@ class Run implements PullRun {
   }
 }
 
-interface Outermost extends Surroundings {
+interface Outermost extends QueryScope {
   /** It grows while the planner works. */
   readonly sources: readonly Source[];
   warnings(): QueryWarning[];
 }
 
-async function withSurroundings<Result>(
+async function withOutermostScope<Result>(
   given: Query,
   context: Context,
   plan: (query: Query, around: Outermost) => Result,
@@ -191,7 +191,7 @@ async function deletableSource(target: Name, context: Context): Promise<Source> 
 function planDelete({ target, where, start, end }: StatementOf<'delete'>, context: Context): Promise<{ plan: Plan; dialect: DialectName }> {
   const from: FromItem = { ...target, kind: 'source', spelling: target.name, alias: undefined };
   const given: Query = { ...selectAllFrom(from), items: [], where, start, end };
-  return withSurroundings(given, context, (query, around) => {
+  return withOutermostScope(given, context, (query, around) => {
     const { planner } = around;
     const table = sourceRelation(planner.resolve(from), target.name);
     planSubqueries(query.where === undefined ? [] : [query.where], table.fields, around);

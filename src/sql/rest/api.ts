@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { sqlFailure } from '../../contracts/sql-http.ts';
 import { decoded } from './bodies.ts';
-import type { Asked, RestAnswer, RestParts, RestRequest } from './call.ts';
+import type { RequestContext, RestAnswer, RestParts, RestRequest } from './call.ts';
 import { catalog } from './catalog.ts';
 import { failureOf, invalid, refusal } from './failures.ts';
 import { inserts } from './inserts.ts';
@@ -14,7 +14,10 @@ import { commandStatus, commandStatuses } from './status.ts';
 export type { RestAnswer, RestParts, RestRequest } from './call.ts';
 
 /** A path that ends with a slash takes the rest as its argument. */
-const ROUTES = new Map<string, readonly [method: 'GET' | 'POST' | 'PUT', handle: (asked: Asked, argument: string) => Promise<RestAnswer>]>([
+const ROUTES = new Map<
+  string,
+  readonly [method: 'GET' | 'POST' | 'PUT', handle: (context: RequestContext, argument: string) => Promise<RestAnswer>]
+>([
   ['/ksql', ['POST', runScript]],
   ['/ksql/catalog', ['GET', catalog]],
   ['/ksql/terminate', ['POST', () => Promise.reject(invalid('No call ends a whole cluster. TERMINATE ALL ends its persistent queries.'))]],
@@ -34,16 +37,16 @@ const ROUTES = new Map<string, readonly [method: 'GET' | 'POST' | 'PUT', handle:
 
 /** Never rejects. */
 export async function answer(parts: RestParts, request: RestRequest): Promise<RestAnswer> {
-  const asked = { parts, request };
+  const context = { parts, request };
   try {
     const path = request.path.replace(/\/$/, '');
     const key = ROUTES.has(path) ? path : ([...ROUTES.keys()].find((each) => each.endsWith('/') && path.startsWith(each)) ?? '');
     const [allow, handle] = ROUTES.get(key) ?? [];
     if (allow === undefined || handle === undefined) throw new FlotillaError('RESOURCE_NOT_FOUND', 'There is no such path.');
-    if (allow === (request.method === 'HEAD' ? 'GET' : request.method)) return await handle(asked, decoded(path.slice(key.length)));
+    if (allow === (request.method === 'HEAD' ? 'GET' : request.method)) return await handle(context, decoded(path.slice(key.length)));
     const refused = refusal(sqlFailure(invalid(`This path takes only ${allow}.`), 405));
     return { ...refused, headers: { ...refused.headers, allow } };
   } catch (error) {
-    return refusal(failureOf(asked, error));
+    return refusal(failureOf(context, error));
   }
 }

@@ -46,13 +46,13 @@ export interface RestAnswer {
   readonly trailer?: { readonly name: string; value(): string | undefined };
 }
 
-export interface Asked {
+export interface RequestContext {
   readonly parts: RestParts;
   readonly request: RestRequest;
 }
 
 /** One statement of `/ksql`. */
-export interface Running extends Asked {
+export interface Running extends RequestContext {
   readonly script: string;
   readonly session: Session;
   readonly call: Call;
@@ -88,7 +88,7 @@ export function preferredType<Type extends string>(accept: string, types: readon
  * signal fires. With `opensNothing`, the call leaves no listener on that signal, which matters if a request makes many.
  */
 export async function inTime<Value>(
-  { parts, request }: Asked,
+  { parts, request }: RequestContext,
   work: (signal: AbortSignal) => Promise<Value>,
   ms = SQL_CALL_MS,
   { opensNothing = false } = {},
@@ -115,6 +115,6 @@ export async function inTime<Value>(
 }
 
 /** Runs a call that has no settings. */
-export function callInTime<Value>(asked: Asked, work: (call: Call) => Promise<Value>): Promise<Value> {
-  return inTime(asked, (signal) => work({ caller: asked.request.caller, settings: {}, signal }));
+export function callInTime<Value>(context: RequestContext, work: (call: Call) => Promise<Value>): Promise<Value> {
+  return inTime(context, (signal) => work({ caller: context.request.caller, settings: {}, signal }));
 }

@@ -1,16 +1,16 @@
 /** `/ksql/catalog`: what an editor needs for completion and for a graph, in one call. */
 import type { SqlCatalog } from '../../contracts/sql-http.ts';
 import type { Call, SqlEngine } from '../cluster/engine.ts';
-import { reachOf } from '../cluster/rights.ts';
+import { topicAccessOf } from '../cluster/rights.ts';
 import { meaningsOf } from '../functions/definition.ts';
 import { SETTINGS } from '../statements/settings.ts';
 import { typeText } from '../types.ts';
-import { type Asked, callInTime, jsonAnswer, type RestAnswer } from './call.ts';
+import { callInTime, jsonAnswer, type RequestContext, type RestAnswer } from './call.ts';
 import { kindOf } from './functions.ts';
 import { byName, sourceInfoOf, watched } from './shapes.ts';
 
-export async function catalog(asked: Asked): Promise<RestAnswer> {
-  return jsonAnswer(asked.request, JSON.stringify(await callInTime(asked, (call) => catalogOf(asked.parts.engine, call))));
+export async function catalog(context: RequestContext): Promise<RestAnswer> {
+  return jsonAnswer(context.request, JSON.stringify(await callInTime(context, (call) => catalogOf(context.parts.engine, call))));
 }
 
 async function catalogOf(engine: SqlEngine, call: Call): Promise<SqlCatalog> {
@@ -31,8 +31,8 @@ async function catalogOf(engine: SqlEngine, call: Call): Promise<SqlCatalog> {
       ...{ id, statement, state, error: state === 'ERROR' ? (errors[0]?.message ?? null) : null, target, sources },
       ...{ lag, recordsPerSecond, failed },
       owner: owner.principal,
-      readTopics: reachOf(plan).read,
-      writtenTopics: reachOf(plan).write,
+      readTopics: topicAccessOf(plan).read,
+      writtenTopics: topicAccessOf(plan).write,
     })),
     topics: topics.map(({ name }) => name),
     settings: Array.from(SETTINGS, ([name, { doc }]) => ({ name, doc })),

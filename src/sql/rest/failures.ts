@@ -4,14 +4,14 @@ import { FlotillaError } from '../../base/errors.ts';
 import { httpStatusOf } from '../../base/http-status.ts';
 import { type SqlFailure, sqlFailure } from '../../contracts/sql-http.ts';
 import { explained, type Place, RowError, SqlError } from '../errors.ts';
-import { type Asked, jsonAnswer, type RestAnswer } from './call.ts';
+import { jsonAnswer, type RequestContext, type RestAnswer } from './call.ts';
 import { withoutSecrets } from './secrets.ts';
 
 const BAD_STATEMENT = 40_001;
 /** For ksqlDB, a topic that is missing or a record that is too large is a mistake of the statement. */
 const OF_THE_STATEMENT = [400, 404, 409, 413, 422];
 
-export function failureOf({ parts, request }: Asked, thrown: unknown): SqlFailure {
+export function failureOf({ parts, request }: RequestContext, thrown: unknown): SqlFailure {
   const cause = request.signal.aborted ? abortError(request.signal) : thrown;
   if (cause instanceof RowError) return sqlFailure({ code: 'INVALID_RECORD', message: cause.message }, 400);
   if (cause instanceof FlotillaError) return sqlFailure(cause, httpStatusOf(cause));
@@ -20,8 +20,8 @@ export function failureOf({ parts, request }: Asked, thrown: unknown): SqlFailur
 }
 
 /** `statement` is the place of the one that has failed. */
-export function statementFailure(asked: Asked, thrown: unknown, script: string, statement: Place): SqlFailure {
-  const failure = failureOf(asked, thrown);
+export function statementFailure(context: RequestContext, thrown: unknown, script: string, statement: Place): SqlFailure {
+  const failure = failureOf(context, thrown);
   const shown = withoutSecrets(script);
   return {
     ...failure,

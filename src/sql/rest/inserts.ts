@@ -8,22 +8,22 @@ import { RowError, suggestion } from '../errors.ts';
 import { valueOfJson } from '../formats/json-text.ts';
 import { BIGINT, type Column, type Row } from '../types.ts';
 import { objectIn, textIn } from './bodies.ts';
-import { type Asked, callInTime, preferredType, type RestAnswer } from './call.ts';
+import { callInTime, preferredType, type RequestContext, type RestAnswer } from './call.ts';
 import { failureOf, invalid } from './failures.ts';
 
 /** No more is read while this much waits for the cluster, or for the client to read its acknowledgements. */
 export const MAX_WAITING_ROWS = 10_000;
 const MAX_WAITING_CHARS = 4 << 20;
 
-export async function inserts(asked: Asked): Promise<RestAnswer> {
-  const { request, parts } = asked;
+export async function inserts(context: RequestContext): Promise<RestAnswer> {
+  const { request, parts } = context;
   const reading = new AbortController();
   onAbort(request.signal, () => reading.abort(request.signal.reason));
   const lines = filled(request.lines(reading.signal));
   const [first, ...rest] = (await lines.next()).value ?? [];
   if (first === undefined) throw invalid('The body must begin with a line such as {"target": "ORDERS"}.');
   const target = { name: nameOf(textIn(objectIn(first, 'The first line'), 'target')), start: 0, end: 0 };
-  const insertion = new Insertion(asked, await callInTime(asked, (call) => parts.engine.openInsert(target, call)), reading);
+  const insertion = new Insertion(context, await callInTime(context, (call) => parts.engine.openInsert(target, call)), reading);
   const type = preferredType(request.accept, [DELIMITED_TYPE, 'application/json']);
   void insertion.write(rest, lines);
   if (type !== DELIMITED_TYPE) return { status: 200, headers: { 'content-type': type }, body: asArray(insertion.acks()) };
@@ -37,7 +37,7 @@ interface Waiting {
 }
 
 class Insertion {
-  readonly #asked: Asked;
+  readonly #context: RequestContext;
   readonly #insert: OpenInsert;
   readonly #reading: AbortController;
   readonly #waiting: Waiting[] = [];
@@ -46,8 +46,8 @@ class Insertion {
   #isRead = false;
   #changed = Promise.withResolvers<void>();
 
-  constructor(asked: Asked, insert: OpenInsert, reading: AbortController) {
-    this.#asked = asked;
+  constructor(context: RequestContext, insert: OpenInsert, reading: AbortController) {
+    this.#context = context;
     this.#insert = insert;
     this.#reading = reading;
     onAbort(reading.signal, () => this.#notify());
@@ -71,7 +71,7 @@ class Insertion {
       await take(first);
       for await (const lines of more) await take(lines);
     } catch (error) {
-      if (!signal.aborted || this.#asked.request.signal.aborted) this.#add(0, Promise.reject(error));
+      if (!signal.aborted || this.#context.request.signal.aborted) this.#add(0, Promise.reject(error));
     }
     this.#isRead = true;
     this.#notify();
@@ -108,7 +108,7 @@ class Insertion {
     sending.then(
       () => settle({ status: 'ok', seq }),
       (error: unknown) => {
-        settle({ status: 'error', seq, ...failureOf(this.#asked, error) });
+        settle({ status: 'error', seq, ...failureOf(this.#context, error) });
         this.#reading.abort();
       },
     );

@@ -1,7 +1,7 @@
 /** Writes a streaming plan for people to read: what each step does, what it stores, and where rows move between partitions. */
 import { type Period, periodText } from '../../base/period.ts';
 import { PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../catalog/source.ts';
-import { reachOf } from '../cluster/rights.ts';
+import { topicAccessOf } from '../cluster/rights.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { type AggregateStep, inputsOf, type JoinStep, kindOf, type Plan, type Step, sourcesOf, stepsOf } from '../plan/steps.ts';
 import { nameText } from '../syntax/names.ts';
@@ -43,7 +43,7 @@ export function planText({ root, sink, ttlMs }: Shown, columns: readonly Column[
 
 export function topologyText({ root, sink, deadLetterTopic }: Shown): string {
   const lines = [
-    `Reads: ${reachOf({ root }).read.join(', ')}`,
+    `Reads: ${topicAccessOf({ root }).read.join(', ')}`,
     ...stepsOf(root).flatMap((step) => notesOf(step).map(([label, text]) => `${'name' in step && step.name} ${label}: ${text}`)),
     ...(sink === undefined ? [] : [`Writes: ${sink.topic}`]),
     ...(deadLetterTopic === undefined ? [] : [`Dead letters: ${deadLetterTopic}`]),

@@ -6,7 +6,7 @@ import { BY_LINE_HEADER, DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE, sqlFailure, W
 import type { Call, Found, OpenQuery, QueryFacts } from '../cluster/engine.ts';
 import { SqlError } from '../errors.ts';
 import { decoded, objectIn, type Script, scriptIn, textIn } from './bodies.ts';
-import { type Asked, callInTime, inTime, jsonAnswer, preferredType, type RestAnswer } from './call.ts';
+import { callInTime, inTime, jsonAnswer, preferredType, type RequestContext, type RestAnswer } from './call.ts';
 import { bodyOf } from './chunks.ts';
 import { failureOf, invalid, refusal, statementFailure } from './failures.ts';
 import { arrayForm, type Form, printForm, protobufForm, socketForm, streamForm } from './forms.ts';
@@ -18,48 +18,48 @@ const MAX_TRAILER_CHARS = 4_000;
 
 type Path = 'query' | 'query-stream' | 'socket';
 
-export function query(asked: Asked): Promise<RestAnswer> {
-  const type = preferredType(asked.request.accept, [KSQL_TYPE, 'application/json', DELIMITED_TYPE, PROTOBUF_TYPE]);
-  return run(asked, scriptIn(objectIn(asked.request.body), 'ksql'), 'query', type);
+export function query(context: RequestContext): Promise<RestAnswer> {
+  const type = preferredType(context.request.accept, [KSQL_TYPE, 'application/json', DELIMITED_TYPE, PROTOBUF_TYPE]);
+  return run(context, scriptIn(objectIn(context.request.body), 'ksql'), 'query', type);
 }
 
-export function queryStream(asked: Asked): Promise<RestAnswer> {
-  const type = preferredType(asked.request.accept, [DELIMITED_TYPE, 'application/json', KSQL_TYPE, PROTOBUF_TYPE]);
-  return run(asked, scriptIn(objectIn(asked.request.body), 'sql'), 'query-stream', type);
+export function queryStream(context: RequestContext): Promise<RestAnswer> {
+  const type = preferredType(context.request.accept, [DELIMITED_TYPE, 'application/json', KSQL_TYPE, PROTOBUF_TYPE]);
+  return run(context, scriptIn(objectIn(context.request.body), 'sql'), 'query-stream', type);
 }
 
 /** Each line of the answer is a message, which the listener sends on the WebSocket. */
-export function socketQuery(asked: Asked): Promise<RestAnswer> {
-  const given = /(?:^|&)request=([^&]*)/.exec(asked.request.search)?.[1];
+export function socketQuery(context: RequestContext): Promise<RestAnswer> {
+  const given = /(?:^|&)request=([^&]*)/.exec(context.request.search)?.[1];
   if (given === undefined) throw invalid('The URL needs the parameter request={"ksql": "…"}, percent-encoded.');
-  return run(asked, scriptIn(objectIn(decoded(given.replaceAll('+', ' ')), 'The request'), 'ksql'), 'socket', DELIMITED_TYPE);
+  return run(context, scriptIn(objectIn(decoded(given.replaceAll('+', ' ')), 'The request'), 'ksql'), 'socket', DELIMITED_TYPE);
 }
 
-export async function closeQuery(asked: Asked): Promise<RestAnswer> {
-  const id = textIn(objectIn(asked.request.body), 'queryId');
-  if (await callInTime(asked, (call) => closeAnywhere(asked, id, call))) return { status: 200, headers: {}, body: '' };
+export async function closeQuery(context: RequestContext): Promise<RestAnswer> {
+  const id = textIn(objectIn(context.request.body), 'queryId');
+  if (await callInTime(context, (call) => closeAnywhere(context, id, call))) return { status: 200, headers: {}, body: '' };
   throw invalid(`No open query has the id ${quoted(id)}. It may have ended. TERMINATE ends a persistent query.`);
 }
 
 /** `rest` is `ID/owner`. */
-export async function setOwner(asked: Asked, rest: string): Promise<RestAnswer> {
-  const owner = textIn(objectIn(asked.request.body), 'owner');
-  const changed = await callInTime(asked, (call) => asked.parts.engine.setOwner(rest.replace(/\/owner$/, ''), owner, call));
-  return jsonAnswer(asked.request, JSON.stringify(changed));
+export async function setOwner(context: RequestContext, rest: string): Promise<RestAnswer> {
+  const owner = textIn(objectIn(context.request.body), 'owner');
+  const changed = await callInTime(context, (call) => context.parts.engine.setOwner(rest.replace(/\/owner$/, ''), owner, call));
+  return jsonAnswer(context.request, JSON.stringify(changed));
 }
 
 /** Resolves with whether a worker had the query. */
-export async function closeAnywhere({ parts, request }: Asked, id: string, call: Call): Promise<boolean> {
+export async function closeAnywhere({ parts, request }: RequestContext, id: string, call: Call): Promise<boolean> {
   return (await parts.engine.closeQuery(id, call)) || request.closeElsewhere(id, call.signal);
 }
 
 /** SET and DEFINE may come before the query. */
-async function run(asked: Asked, script: Script, path: Path, type: string): Promise<RestAnswer> {
-  const { engine, environment } = asked.parts;
+async function run(context: RequestContext, script: Script, path: Path, type: string): Promise<RestAnswer> {
+  const { engine, environment } = context.parts;
   const { text, session, statements, version } = script;
   let [place] = statements;
   let opened: OpenQuery | undefined;
-  const call = { caller: asked.request.caller, settings: session.settings, signal: asked.request.signal, version };
+  const call = { caller: context.request.caller, settings: session.settings, signal: context.request.signal, version };
   const isPlain = statements.length === 1 && path !== 'socket' && type !== PROTOBUF_TYPE;
   const isByLine = type === DELIMITED_TYPE && !script.hasDetails;
   const headers = isByLine ? { 'content-type': type, [BY_LINE_HEADER]: '1' } : { 'content-type': type };
@@ -69,7 +69,7 @@ async function run(asked: Asked, script: Script, path: Path, type: string): Prom
   };
   try {
     const found = isPlain ? await engine.lookUp(text, call) : undefined;
-    if (found !== undefined) return { status: 200, headers, body: textOf(found, jsonForm(found.query), asked) };
+    if (found !== undefined) return { status: 200, headers, body: textOf(found, jsonForm(found.query), context) };
     for (place of statements.slice(0, -1)) {
       const earlier = parseDiscreetly(session, text, place);
       if (!session.apply(earlier)) throw new SqlError('A request has one query, and only SET and DEFINE may come before it.', earlier);
@@ -81,7 +81,7 @@ async function run(asked: Asked, script: Script, path: Path, type: string): Prom
     if (statement.kind === 'print' && path === 'query-stream' && type !== DELIMITED_TYPE)
       return refusal(sqlFailure(new FlotillaError('INVALID_REQUEST', `PRINT answers only with ${DELIMITED_TYPE}.`), 406));
     const limit = statement.kind === 'query' ? statement.query.limit : undefined;
-    const form = await inTime(asked, async (signal): Promise<Form> => {
+    const form = await inTime(context, async (signal): Promise<Form> => {
       const own = { ...call, settings: session.settings, signal, script: isPlain ? text : undefined };
       opened = await engine.query(statement, own);
       if (path === 'socket') return socketForm(opened);
@@ -89,16 +89,16 @@ async function run(asked: Asked, script: Script, path: Path, type: string): Prom
       if (type === PROTOBUF_TYPE) return protobufForm(opened, limit, (await engine.context(own)).topics.registry, own);
       return jsonForm(opened, limit);
     });
-    const body = await bodyOf(opened as OpenQuery, form, environment, (thrown) => failureOf(asked, thrown));
+    const body = await bodyOf(opened as OpenQuery, form, environment, (thrown) => failureOf(context, thrown));
     return { status: 200, headers, body, trailer: { name: WARNINGS_TRAILER, value: () => trailerOf(opened as OpenQuery) } };
   } catch (error) {
     opened?.close();
-    return refusal(statementFailure(asked, error, text, place));
+    return refusal(statementFailure(context, error, text, place));
   }
 }
 
-function textOf({ row, failure }: Found, form: Form, asked: Asked): string {
-  return form.head() + (row === undefined ? '' : form.row(row, false)) + form.end(failure && failureOf(asked, failure.error));
+function textOf({ row, failure }: Found, form: Form, context: RequestContext): string {
+  return form.head() + (row === undefined ? '' : form.row(row, false)) + form.end(failure && failureOf(context, failure.error));
 }
 
 function trailerOf(query: QueryFacts): string | undefined {

@@ -7,7 +7,7 @@ import { SqlError } from '../errors.ts';
 import type { Statement, StatementOf } from '../syntax/tree.ts';
 import { assertSchema, assertTopic } from './assertions.ts';
 import { objectIn, type Script, scriptIn } from './bodies.ts';
-import { type Asked, callInTime, inTime, jsonAnswer, type RestAnswer, type Result, type Running } from './call.ts';
+import { callInTime, inTime, jsonAnswer, type RequestContext, type RestAnswer, type Result, type Running } from './call.ts';
 import { createConnector, describeConnector, dropConnector } from './connectors.ts';
 import { explain, explainQuery } from './explanations.ts';
 import { invalid, refusal, statementFailure } from './failures.ts';
@@ -32,10 +32,10 @@ const RUNS: { readonly [Kind in Statement['kind']]?: (statement: StatementOf<Kin
 /** These take as long as they say, or as their table needs. */
 const WITHOUT_DEADLINE: readonly Statement['kind'][] = ['assertTopic', 'assertSchema', 'delete'];
 
-export async function runScript(asked: Asked): Promise<RestAnswer> {
-  const { environment } = asked.parts;
-  const script = scriptIn(objectIn(asked.request.body), 'ksql');
-  if (script.version !== undefined) await catchUp(asked, script.version);
+export async function runScript(context: RequestContext): Promise<RestAnswer> {
+  const { environment } = context.parts;
+  const script = scriptIn(objectIn(context.request.body), 'ksql');
+  if (script.version !== undefined) await catchUp(context, script.version);
   const entities: Result[] = [];
   let [chars, turnMs] = [0, environment.monotonicMs()];
   for (const place of script.statements) {
@@ -45,41 +45,41 @@ export async function runScript(asked: Asked): Promise<RestAnswer> {
         await new Promise<void>((resolve) => environment.nextTurn(resolve));
         turnMs = environment.monotonicMs();
       }
-      throwIfAborted(asked.request.signal);
+      throwIfAborted(context.request.signal);
       if (chars > MAX_ANSWER_CHARS) throw invalid('The answer is too large. Send this statement and the rest in another request.');
       const statement = parseDiscreetly(script.session, script.text, place);
       isQuery = statement.kind === 'query' || statement.kind === 'print';
       if (isQuery) throw new SqlError('Send SELECT and PRINT to /query-stream or /query.', statement);
-      const result = script.session.apply(statement) ? undefined : await run(statement, script, asked);
+      const result = script.session.apply(statement) ? undefined : await run(statement, script, context);
       if (result === undefined) continue;
       const entity = { ...{ '@type': result['@type'], statementText: statement.text }, ...result, warnings: result.warnings ?? [] };
       chars += JSON.stringify(entity).length;
       entities.push(entity as Result);
     } catch (error) {
-      const failure = statementFailure(asked, error, script.text, place);
+      const failure = statementFailure(context, error, script.text, place);
       return refusal({ ...failure, ...(isQuery && { error_code: QUERY_ENDPOINT }), entities } as SqlFailure);
     }
   }
-  return jsonAnswer(asked.request, JSON.stringify(entities));
+  return jsonAnswer(context.request, JSON.stringify(entities));
 }
 
 /** A worker reads the catalog to its end before each statement, so only a number that was never given out has to wait. */
-async function catchUp(asked: Asked, version: number): Promise<void> {
-  const { engine, environment } = asked.parts;
+async function catchUp(context: RequestContext, version: number): Promise<void> {
+  const { engine, environment } = context.parts;
   const endMs = environment.monotonicMs() + CATCH_UP_MS;
-  while ((await callInTime(asked, (call) => engine.context(call))).version < version) {
+  while ((await callInTime(context, (call) => engine.context(call))).version < version) {
     if (environment.monotonicMs() >= endMs)
       throw new FlotillaError('BROKER_NOT_AVAILABLE', `There is no command ${version} yet. Check commandSequenceNumber.`);
-    await pause(environment, POLL_MS, asked.request.signal);
+    await pause(environment, POLL_MS, context.request.signal);
   }
 }
 
-function run(statement: Statement, { text, session }: Script, asked: Asked): Promise<Result | undefined> {
-  const { caller, signal } = asked.request;
+function run(statement: Statement, { text, session }: Script, context: RequestContext): Promise<Result | undefined> {
+  const { caller, signal } = context.request;
   const handle = (RUNS[statement.kind] ?? execute) as typeof execute;
   const work = (signal: AbortSignal) =>
-    handle(statement, { ...asked, script: text, session, call: { caller, settings: session.settings, signal } });
-  return WITHOUT_DEADLINE.includes(statement.kind) ? work(signal) : inTime(asked, work);
+    handle(statement, { ...context, script: text, session, call: { caller, settings: session.settings, signal } });
+  return WITHOUT_DEADLINE.includes(statement.kind) ? work(signal) : inTime(context, work);
 }
 
 async function execute(statement: Statement, { parts, call }: Running): Promise<Result | undefined> {

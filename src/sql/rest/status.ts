@@ -5,22 +5,22 @@ import type { CommandStatus } from '../../contracts/sql-http.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import { isResult, type Source } from '../catalog/source.ts';
 import { commandIdOf } from '../statements/lifecycle.ts';
-import { type Asked, callInTime, jsonAnswer, type RestAnswer } from './call.ts';
+import { callInTime, jsonAnswer, type RequestContext, type RestAnswer } from './call.ts';
 
-export async function commandStatuses(asked: Asked): Promise<RestAnswer> {
-  const { catalog } = await callInTime(asked, (call) => asked.parts.engine.context(call));
+export async function commandStatuses(context: RequestContext): Promise<RestAnswer> {
+  const { catalog } = await callInTime(context, (call) => context.parts.engine.context(call));
   const statuses = [
     ...Array.from(catalog.sources.values(), (source) => [commandIdOf(source.kind, source.name, 'create'), created(source, catalog).status]),
     ...Array.from(catalog.types.keys(), (name) => [commandIdOf('type', name, 'create'), 'SUCCESS']),
   ];
-  return jsonAnswer(asked.request, JSON.stringify({ commandStatuses: Object.fromEntries(statuses) }));
+  return jsonAnswer(context.request, JSON.stringify({ commandStatuses: Object.fromEntries(statuses) }));
 }
 
-export async function commandStatus(asked: Asked, id: string): Promise<RestAnswer> {
-  const { catalog } = await callInTime(asked, (call) => asked.parts.engine.context(call));
+export async function commandStatus(context: RequestContext, id: string): Promise<RestAnswer> {
+  const { catalog } = await callInTime(context, (call) => context.parts.engine.context(call));
   const [, kind = '', name = '', action = ''] = /^(\w+)\/(.+)\/(\w+)$/s.exec(id) ?? [];
   const status = statusOf(kind.toUpperCase(), name.replace(/^`(.*)`$/s, '$1'), action.toLowerCase(), catalog);
-  if (status !== undefined) return jsonAnswer(asked.request, JSON.stringify(status));
+  if (status !== undefined) return jsonAnswer(context.request, JSON.stringify(status));
   throw new FlotillaError('RESOURCE_NOT_FOUND', `No command ${quoted(id)} is in effect.`);
 }
 

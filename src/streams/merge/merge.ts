@@ -62,7 +62,7 @@ export class Merge {
   get blocker(): Channel | undefined {
     const first = this.#first(undefined) ?? this.#lanes.find(({ channel }) => channel.head !== undefined);
     const isBehind = (lane: Lane) =>
-      isOrdered(lane) && this.#reachOf(lane, lane.timing.domain, undefined) < this.#highest(lane.timing.domain);
+      isOrdered(lane) && this.#topicAccessOf(lane, lane.timing.domain, undefined) < this.#highest(lane.timing.domain);
     const behind = this.#lanes.filter((lane) => (first === undefined ? isBehind(lane) : this.#holdsBack(lane, first)));
     return behind.sort((a, b) => a.channel.watermark - b.channel.watermark)[0]?.channel;
   }
@@ -91,7 +91,7 @@ export class Merge {
     let lowest = Number.POSITIVE_INFINITY;
     for (const lane of this.#lanes) {
       if (!isOrdered(lane) || (lane.timing.isFeedback && lane.input !== input)) continue;
-      lowest = Math.min(lowest, this.#reachOf(lane, timing.domain, next));
+      lowest = Math.min(lowest, this.#topicAccessOf(lane, timing.domain, next));
     }
     return lowest;
   }
@@ -178,7 +178,7 @@ export class Merge {
   }
 
   /** How far the lane lets the watermark of a domain go. */
-  #reachOf(lane: Lane, domain: number, next: Lane | undefined): number {
+  #topicAccessOf(lane: Lane, domain: number, next: Lane | undefined): number {
     const { channel, overtakers } = lane;
     const isOwn = lane.timing.domain === domain;
     if (channel.head !== undefined || overtakers === undefined || (isOwn && !lane.isIdle)) return channel.watermark;

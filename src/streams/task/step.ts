@@ -18,7 +18,7 @@ import { lowestOf, type TaskWatermarks, type Watermark } from './watermarks.ts';
 export const SLICE = 1_000;
 
 /** What the tasks of one instance share. */
-export interface Surroundings {
+export interface TaskContext {
   readonly plan: Plan;
   readonly timeBound: TimeBound;
   readonly environment: Environment;
@@ -53,15 +53,15 @@ const LATE = Object.assign(new RangeError('The record is late. Its window has cl
   stack: undefined,
 });
 
-export function limitsOf(topic: string | undefined, { limits }: Surroundings): TopicLimits {
+export function limitsOf(topic: string | undefined, { limits }: TaskContext): TopicLimits {
   return limits?.get(topic ?? '') ?? NO_LIMITS;
 }
 
-function guardOf(store: string, partition: number, surroundings: Surroundings): ValueGuard {
-  const { plan, suspects } = surroundings;
+function guardOf(store: string, partition: number, context: TaskContext): ValueGuard {
+  const { plan, suspects } = context;
   const name = `${store}/${partition}`;
   if (suspects?.has(name) === false) suspects.set(name, new Set());
-  const { maxBytes } = limitsOf(streamsNames.changelog(plan.topology.application, store), surroundings);
+  const { maxBytes } = limitsOf(streamsNames.changelog(plan.topology.application, store), context);
   return new ValueGuard(store, maxBytes, suspects?.get(name));
 }
 
@@ -88,18 +88,18 @@ export class TaskStep implements Step {
   /** The times that all outputs of the topology take. */
   readonly #writableTimes: TimeBound;
   readonly #owner: StepOwner;
-  readonly #surroundings: Surroundings;
+  readonly #context: TaskContext;
   readonly #store: Store | undefined;
   readonly #next: { readonly step: TaskStep; readonly input: number }[] = [];
 
   /** The steps of the node's parents must exist. */
-  constructor(node: Node, owner: StepOwner, surroundings: Surroundings, store: Store | undefined, needsOld: boolean) {
-    const { timing } = surroundings.plan;
+  constructor(node: Node, owner: StepOwner, context: TaskContext, store: Store | undefined, needsOld: boolean) {
+    const { timing } = context.plan;
     const own = timing.ofStep(node);
     this.node = node;
     this.name = node.name ?? node.kind;
     this.partition = owner.partition;
-    this.environment = surroundings.environment;
+    this.environment = context.environment;
     this.signal = owner.signal;
     this.needsOld = needsOld;
     this.usesWatermarks = timing.usesWatermarks;
@@ -110,14 +110,14 @@ export class TaskStep implements Step {
     this.#guardsTime = timing.guardsTime(node);
     this.#orderedTopic = timing.orderedTopics.find((topic) => topic === owner.outputOf(node));
     this.#owner = owner;
-    this.#surroundings = surroundings;
+    this.#context = context;
     this.#store = store;
-    this.guard = guardOf(this.name, this.partition, surroundings);
-    const limits = limitsOf(node.sink, surroundings);
+    this.guard = guardOf(this.name, this.partition, context);
+    const limits = limitsOf(node.sink, context);
     const headerBytes =
-      this.#orderedTopic !== undefined && surroundings.plan.repartitions.includes(node.sink ?? '') ? WATERMARK_HEADER_BYTES : 0;
+      this.#orderedTopic !== undefined && context.plan.repartitions.includes(node.sink ?? '') ? WATERMARK_HEADER_BYTES : 0;
     this.#outputCheck = new OutputCheck({ ...limits, maxBytes: limits.maxBytes - headerBytes }, this.environment);
-    const maxAheadMs = Math.min(...surroundings.plan.topology.nodes.map(({ sink }) => limitsOf(sink, surroundings).maxAheadMs));
+    const maxAheadMs = Math.min(...context.plan.topology.nodes.map(({ sink }) => limitsOf(sink, context).maxAheadMs));
     this.#writableTimes = new TimeBound(this.environment, maxAheadMs, true);
     this.operator = node.create(this);
     owner.watermarks.add(this);
@@ -206,26 +206,26 @@ export class TaskStep implements Step {
   }
 
   globalText(table: string, id: string): string | undefined {
-    return this.#surroundings.globalText(table, id);
+    return this.#context.globalText(table, id);
   }
 
   partitionsOf(topic: string): number {
-    return this.#surroundings.partitionsOf(topic);
+    return this.#context.partitionsOf(topic);
   }
 
   partitionOf(topic: string, key: Uint8Array): number {
-    const { partitioner } = must(readerOf(this.#surroundings.plan, topic), 'a repartition topic has a reader', topic);
+    const { partitioner } = must(readerOf(this.#context.plan, topic), 'a repartition topic has a reader', topic);
     return partitionOf(partitioner, key, this.partitionsOf(topic));
   }
 
   shared<Value>(create: () => Value): Value {
-    const { shared } = this.#surroundings;
+    const { shared } = this.#context;
     if (!shared.has(this.node)) shared.set(this.node, create());
     return shared.get(this.node) as Value;
   }
 
   #checkTime({ timestamp, kind }: Item): void {
-    const { timeBound } = this.#surroundings;
+    const { timeBound } = this.#context;
     if (timeBound.allows(timestamp) || kind === 'expiry') return;
     if (timeBound.refuses(timestamp)) throw timeBound.errorOf(timestamp);
     this.#owner.warnOfTimeAhead(this.name, timestamp);

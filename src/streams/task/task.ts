@@ -30,10 +30,10 @@ import {
   withPlace,
 } from './policy.ts';
 import { RowOrder } from './row-order.ts';
-import { limitsOf, type StepOwner, type Surroundings, TaskStep } from './step.ts';
+import { limitsOf, type StepOwner, type TaskContext, TaskStep } from './step.ts';
 import { TaskWatermarks, type Watermark } from './watermarks.ts';
 
-export interface TaskOptions extends Surroundings {
+export interface TaskOptions extends TaskContext {
   readonly application: string;
   readonly policies: Policies;
   readonly cache: Cache;

@@ -166,7 +166,7 @@ class Planner {
     const ofState = stores.flatMap(({ name }) => stored?.stores[name]?.partitioner ?? []);
     // Records may be waiting in these topics.
     const own = inputs.flatMap(({ topic }) => (this.#storedWidth(topic) === undefined ? [] : topic));
-    const ofRecords = stored?.pieces.find((piece) => piece.inputs.some((topic) => own.includes(topic)))?.partitioner;
+    const ofRecords = stored?.pieces.find((subtopology) => subtopology.inputs.some((topic) => own.includes(topic)))?.partitioner;
     return ofState[0] ?? ofRecords ?? stores.flatMap(({ name }) => partitioners?.get(name) ?? [])[0] ?? 'murmur2';
   }
 

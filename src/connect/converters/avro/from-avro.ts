@@ -13,7 +13,7 @@ import type { Struct as AvroStruct, Value as AvroValue, Variant } from '../../..
 import type { Schema, Value } from '../../api/record.ts';
 import { kindOf, scaleOf } from '../fit.ts';
 import type { AvroStyle } from '../registry/keys.ts';
-import { Expansion, Indescribable, logicalSchema, PRECISION, withParameters } from '../registry/mapping.ts';
+import { Expansion, logicalSchema, PRECISION, UnsupportedSchema, withParameters } from '../registry/mapping.ts';
 import * as names from './names.ts';
 
 type Convert = (value: AvroValue) => Value;
@@ -42,7 +42,7 @@ export class FromAvro {
     this.#config = config;
   }
 
-  /** @throws Indescribable */
+  /** @throws UnsupportedSchema */
   map(avro: AvroType, place: Place = {}): Mapped {
     return this.#expansion.enter(avro, () => {
       if (avro.kind === 'union') return this.#union(avro);
@@ -93,7 +93,7 @@ export class FromAvro {
   #union({ branches }: UnionType): Mapped {
     const isOptional = branches.some(({ kind }) => kind === 'null');
     const others = branches.filter(({ kind }) => kind !== 'null');
-    if (others.length === 0) throw new Indescribable();
+    if (others.length === 0) throw new UnsupportedSchema();
     if (others.length === 1) {
       const { schema, convert } = this.map(others[0] as AvroType);
       return { schema: isOptional ? { ...schema, optional: true } : schema, convert: orNull(convert) };
@@ -106,7 +106,7 @@ export class FromAvro {
       member === undefined ? [] : { name: member.name, schema: { ...member.schema, optional: true } },
     );
     const empty = Object.fromEntries(fields.map(({ name }) => [name, null]));
-    if (Object.keys(empty).length < fields.length) throw new Indescribable();
+    if (Object.keys(empty).length < fields.length) throw new UnsupportedSchema();
     const convert = orNull((variant) => {
       const member = members[(variant as Variant).branch] as Mapped & { readonly name: string };
       return { ...empty, [member.name]: member.convert((variant as Variant).value) };
@@ -179,7 +179,7 @@ function scalarSchema(avro: Annotated): Schema {
     case 'long':
       return logicalType === 'timestamp-millis' ? logicalSchema('timestamp') : { type: 'int64' };
     case 'null':
-      throw new Indescribable();
+      throw new UnsupportedSchema();
     default:
       return { type: kind as 'boolean' | 'float' | 'double' | 'string' };
   }

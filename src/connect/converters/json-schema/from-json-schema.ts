@@ -8,7 +8,7 @@ import type { SchemaSource } from '../../../schema/types.ts';
 import type { Field, Schema, SchemaType } from '../../api/record.ts';
 import { jsonReader } from '../json/read.ts';
 import type { JsonSchemaConfig } from '../registry/keys.ts';
-import { Expansion, Indescribable, withParameters } from '../registry/mapping.ts';
+import { Expansion, UnsupportedSchema, withParameters } from '../registry/mapping.ts';
 import { ENUM, ONE_OF, READ_STYLE } from './values.ts';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -39,13 +39,13 @@ export class FromJsonSchema {
     this.#documents = new Map(referencedSources(source).map((each) => [each.name, parse(each.source)]));
   }
 
-  /** @throws Indescribable */
+  /** @throws UnsupportedSchema */
   root(): Schema {
     return this.#schema(this.#root, this.#root);
   }
 
   #schema(json: unknown, document: unknown): Schema {
-    if (!isObject(json)) throw new Indescribable();
+    if (!isObject(json)) throw new UnsupportedSchema();
     return this.#expansion.enter(json, () => withDefault(annotated(this.#bare(json, document), json), json['default']));
   }
 
@@ -54,7 +54,7 @@ export class FromJsonSchema {
     const choices = json['oneOf'] ?? json['anyOf'];
     const symbols = json['enum'] ?? (json['const'] === undefined ? undefined : [json['const']]);
     // Properties beside a choice would be lost.
-    if ([$ref, choices].some((each) => each !== undefined) && (properties ?? allOf) !== undefined) throw new Indescribable();
+    if ([$ref, choices].some((each) => each !== undefined) && (properties ?? allOf) !== undefined) throw new UnsupportedSchema();
     if (typeof $ref === 'string') return this.#referenced($ref, document);
     if (Array.isArray(allOf)) return this.#merged(properties === undefined ? allOf : [...allOf, { ...json, allOf: undefined }], document);
     if (Array.isArray(choices)) return this.#union(choices, document);
@@ -67,14 +67,14 @@ export class FromJsonSchema {
     if (type === 'array') return this.#array(json, document);
     if (type === 'object' || (type === undefined && isObject(properties))) return this.#object(json, document);
     const scalar = SCALARS.get(`${type} ${json['connect.type']}`) ?? SCALARS.get(`${type}`);
-    if (scalar === undefined) throw new Indescribable();
+    if (scalar === undefined) throw new UnsupportedSchema();
     return { type: scalar };
   }
 
   #referenced(reference: string, current: unknown): Schema {
     const [name = '', pointer = ''] = reference.split('#');
     const document = name === '' ? current : this.#documents.get(name);
-    if (pointer !== '' && !pointer.startsWith('/')) throw new Indescribable();
+    if (pointer !== '' && !pointer.startsWith('/')) throw new UnsupportedSchema();
     let target = document;
     for (const step of pointer.split('/').slice(1)) {
       const key = step.replaceAll('~1', '/').replaceAll('~0', '~');
@@ -86,7 +86,7 @@ export class FromJsonSchema {
   #merged(parts: readonly unknown[], document: unknown): Schema {
     const schemas = parts.map((part) => this.#schema(part, document));
     if (schemas.length === 1) return schemas[0] as Schema;
-    if (!schemas.every(({ type, name }) => type === 'struct' && name !== ONE_OF)) throw new Indescribable();
+    if (!schemas.every(({ type, name }) => type === 'struct' && name !== ONE_OF)) throw new UnsupportedSchema();
     return {
       type: 'struct',
       fields: [...new Map(schemas.flatMap(({ fields = [] }) => fields).map((field) => [field.name, field])).values()],
@@ -98,14 +98,14 @@ export class FromJsonSchema {
       .filter((choice) => !isObject(choice) || choice['type'] !== 'null')
       .map((choice) => this.#schema(choice, document));
     const optional = others.length < choices.length && { optional: true };
-    if (others.length === 0) throw new Indescribable();
+    if (others.length === 0) throw new UnsupportedSchema();
     if (others.length === 1) return { ...(others[0] as Schema), ...optional };
     const fields = others.map((schema, at) => ({ name: `${ONE_OF}.field.${at}`, schema: { ...schema, optional: true } }));
     return { type: 'struct', name: ONE_OF, fields, ...optional };
   }
 
   #array(json: Json, document: unknown): Schema {
-    if (json['prefixItems'] !== undefined) throw new Indescribable();
+    if (json['prefixItems'] !== undefined) throw new UnsupportedSchema();
     const entry = json['connect.type'] === 'map' && isObject(json['items']) ? json['items']['properties'] : undefined;
     if (!isObject(entry)) return { type: 'array', items: this.#schema(json['items'], document) };
     return { type: 'map', keys: this.#schema(entry['key'], document), values: this.#schema(entry['value'], document) };

@@ -8,7 +8,7 @@ import { structReader } from '../../../values/structs.ts';
 import { int64Of, type Value as ModelValue } from '../../../values/types.ts';
 import type { Field, Schema, SchemaType, Value } from '../../api/record.ts';
 import type { ProtobufConfig } from '../registry/keys.ts';
-import { Expansion, Indescribable, logicalSchema, PRECISION, withParameters } from '../registry/mapping.ts';
+import { Expansion, logicalSchema, PRECISION, UnsupportedSchema, withParameters } from '../registry/mapping.ts';
 import { ENUM, TAG, TYPE, UNION } from './messages.ts';
 
 export interface Mapped<Given = unknown> {
@@ -28,7 +28,7 @@ export class FromMessage {
     this.#registry = registry;
   }
 
-  /** @throws Indescribable */
+  /** @throws UnsupportedSchema */
   root(type: DescMessage): Mapped<ReflectMessage> {
     return this.#config['wrapper.for.raw.primitives'] && isWrapper(type) ? unwrapped(type) : this.#message(type);
   }
@@ -139,7 +139,7 @@ export class FromMessage {
 
 function structOf(name: string, members: readonly Member[]): Mapped<ReflectMessage> {
   const names = members.map((member) => member.name);
-  if (new Set(names).size < names.length) throw new Indescribable();
+  if (new Set(names).size < names.length) throw new UnsupportedSchema();
   const read = structReader(
     names,
     members.map(({ convert }) => convert as (message: ReflectMessage) => ModelValue),
@@ -152,7 +152,7 @@ function structOf(name: string, members: readonly Member[]): Mapped<ReflectMessa
 
 function unwrapped({ fields }: DescMessage): Mapped<ReflectMessage> {
   const [field] = fields;
-  if (field?.fieldKind !== 'scalar') throw new Indescribable();
+  if (field?.fieldKind !== 'scalar') throw new UnsupportedSchema();
   const { schema, convert } = scalarOf(field.scalar, {});
   return { schema, convert: (message) => convert(message.get(field)) };
 }

@@ -16,7 +16,7 @@ export interface Mapping {
 }
 
 /** Connect has no schema for this, so the record is read without one. */
-export class Indescribable extends Error {}
+export class UnsupportedSchema extends Error {}
 
 /** A named type is written out wherever it is used, so a short schema can have any number of parts. */
 const MAX_PARTS = 100_000;
@@ -26,9 +26,9 @@ export class Expansion {
   readonly #enclosing = new Set<unknown>();
   #parts = 0;
 
-  /** @throws Indescribable if the part holds itself, or the schema is too large */
+  /** @throws UnsupportedSchema if the part holds itself, or the schema is too large */
   enter<Result>(part: unknown, visit: () => Result): Result {
-    if (this.#enclosing.has(part) || this.#enclosing.size >= MAX_DEPTH || ++this.#parts > MAX_PARTS) throw new Indescribable();
+    if (this.#enclosing.has(part) || this.#enclosing.size >= MAX_DEPTH || ++this.#parts > MAX_PARTS) throw new UnsupportedSchema();
     this.#enclosing.add(part);
     const result = visit();
     this.#enclosing.delete(part);
@@ -36,12 +36,12 @@ export class Expansion {
   }
 }
 
-/** Returns undefined if `describe` throws `Indescribable`. */
+/** Returns undefined if `describe` throws `UnsupportedSchema`. */
 export function ifDescribable<Result>(describe: () => Result): Result | undefined {
   try {
     return describe();
   } catch (error) {
-    if (error instanceof Indescribable) return undefined;
+    if (error instanceof UnsupportedSchema) return undefined;
     throw error;
   }
 }

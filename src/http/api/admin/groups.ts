@@ -132,12 +132,12 @@ export const groupEndpoints = [
     input,
     body: resetRequest,
     response: resetResponse,
-    handle: async ({ client: { admin }, input: { group }, body: { evictMembers, validateOnly, ...wish }, signal }) => {
-      if ([wish.to, wish.shift, wish.offsets].filter((way) => way !== undefined).length !== 1)
+    handle: async ({ client: { admin }, input: { group }, body: { evictMembers, validateOnly, ...reset }, signal }) => {
+      if ([reset.to, reset.shift, reset.offsets].filter((way) => way !== undefined).length !== 1)
         throw new FlotillaError('INVALID_REQUEST', 'Give exactly one of to, shift and offsets.');
-      const to = wish.to === undefined ? undefined : s.whereOf(wish.to, 'to');
+      const to = reset.to === undefined ? undefined : s.whereOf(reset.to, 'to');
       const before = await describeIfExists(admin, group, { signal });
-      const offsets = await planReset(admin, before?.offsets ?? [], { ...wish, to }, { signal });
+      const offsets = await planReset(admin, before?.offsets ?? [], { ...reset, to }, { signal });
       if (offsets.length === 0)
         throw new FlotillaError('INVALID_REQUEST', 'The group has no committed offsets there. Set "to" with "topics", or set "offsets".');
       if (to !== undefined && offsets.some(looksLikeTime))

@@ -2,16 +2,16 @@
 import type { Runtime } from '../../expressions/checked.ts';
 import { fieldsOf } from '../../plan/fields.ts';
 import { nameText } from '../../syntax/names.ts';
-import { Reach } from './scan-bounds.ts';
+import { ScanBounds } from './scan-bounds.ts';
 import { inputsOf, type JoinStep, type Plan, type ScanStep, type SetStep, type Step, type Subquery, type UnaryStep } from './steps.ts';
 
 const JOINS = { inner: 'Inner', left: 'Left', right: 'Right', outer: 'Full' };
 
-/** See `Reach` for the runtime. */
+/** See `ScanBounds` for the runtime. */
 export function explainPlan({ root, subqueries }: Plan, runtime: Runtime): string {
   const linesOf = (step: Step, indent: string): string[] => {
     if (step.kind === 'single') return [`${indent}Make one row`];
-    if (step.kind === 'scan') return [indent + scanText(step, new Reach(step, runtime))];
+    if (step.kind === 'scan') return [indent + scanText(step, new ScanBounds(step, runtime))];
     return [indent + stepText(step), ...inputsOf(step).flatMap((input) => linesOf(input, `${indent}  `))];
   };
   return [...subqueries.flatMap((each) => [titleOf(each), ...linesOf(each.root, '  ')]), ...linesOf(root, '')].join('\n');
@@ -70,20 +70,20 @@ function joinText({ type, left: { keys }, within, conditions, isShared }: JoinSt
   return parts.filter(Boolean).join('; ');
 }
 
-function scanText({ source, needed, conditions }: ScanStep, reach: Reach): string {
+function scanText({ source, needed, conditions }: ScanStep, bounds: ScanBounds): string {
   const byPlace = new Map(fieldsOf(source, '', new Set()).map(({ index, name }) => [index, nameText(name)]));
   const names = needed.map((place) => byPlace.get(place));
   const parts = [
     `Read the ${source.kind.toLowerCase()} ${nameText(source.name)}`,
-    ...(source.kind === 'STREAM' ? streamParts(reach) : tableParts(reach)),
+    ...(source.kind === 'STREAM' ? streamParts(bounds) : tableParts(bounds)),
     `columns: ${names.join(', ') || 'none'}`,
     conditions.length > 0 && counted(conditions, 'condition'),
   ];
   return parts.filter(Boolean).join('; ');
 }
 
-function streamParts(reach: Reach): (string | false)[] {
-  const { partitions, fromOffset, toOffset, fromTime } = reach.extent();
+function streamParts(bounds: ScanBounds): (string | false)[] {
+  const { partitions, fromOffset, toOffset, fromTime } = bounds.extent();
   return [
     partitions !== undefined && `partitions: ${partitions.join(', ') || 'none'}`,
     fromOffset !== undefined && `from offset ${fromOffset}`,
@@ -92,8 +92,8 @@ function streamParts(reach: Reach): (string | false)[] {
   ];
 }
 
-function tableParts(reach: Reach): (string | false)[] {
-  const [keys, { from, to, span }] = [reach.keys(), reach.range()];
+function tableParts(bounds: ScanBounds): (string | false)[] {
+  const [keys, { from, to, span }] = [bounds.keys(), bounds.range()];
   return [
     keys !== undefined ? counted(keys, 'key') : from !== undefined || to !== undefined ? 'a range of keys' : 'all keys',
     span !== undefined && span.from > 0 && `window starts from ${span.from}`,

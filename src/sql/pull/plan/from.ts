@@ -10,28 +10,28 @@ import { expressionsOf, fromItemsOf, queriesIn } from '../../syntax/walk.ts';
 import { RANDOM_FUNCTIONS } from './filters.ts';
 import { joinRelation, type Partner, withNamedKeys } from './joins.ts';
 import { InnerScope } from './names.ts';
-import { findAll, type Selection, type Surroundings } from './planner.ts';
+import { findAll, type QueryScope, type Selection } from './planner.ts';
 import { NO_SOURCE, type Relation, renamed, sourceRelation, subqueryRelation } from './relations.ts';
 import { setRelation, valuesRelation } from './sets.ts';
 import { SINGLE } from './steps.ts';
 import { planNested, rowsCallOf } from './subqueries.ts';
 import { functionRelation } from './table-functions.ts';
 
-export function planFrom(query: Query, around: Surroundings): Relation {
+export function planFrom(query: Query, around: QueryScope): Relation {
   const relation = planJoins(query, around, new Set());
   const hasOnlyOn = query.joins.length > 0 && query.joins.every(({ form }) => form === undefined);
   return hasOnlyOn ? withNamedKeys(relation, around.planner.dialect) : relation;
 }
 
 /** `aliases` collects the names of the sources. */
-function planJoins({ from, joins }: Query, around: Surroundings, aliases: Set<string>): Relation {
+function planJoins({ from, joins }: Query, around: QueryScope, aliases: Set<string>): Relation {
   let relation = from === undefined ? NO_SOURCE : planItem(from, [], around, aliases);
   for (const join of joins) relation = joinRelation(relation, planItem(join.right, relation.fields, around, aliases), join, around);
   return relation;
 }
 
 /** `before` has the fields that a lateral item may use. */
-function planItem(item: FromItem, before: readonly Field[], around: Surroundings, aliases: Set<string>): Partner {
+function planItem(item: FromItem, before: readonly Field[], around: QueryScope, aliases: Set<string>): Partner {
   if (item.kind === 'joined') return planJoins(item.query, around, aliases);
   if (item.kind === 'set') return setRelation(item, around);
   if (item.kind === 'values') return valuesRelation(item, around);
@@ -46,7 +46,7 @@ function planItem(item: FromItem, before: readonly Field[], around: Surroundings
   return renamed(subqueryRelation(around.select(item.query, around, 'source'), alias), names);
 }
 
-function namedRelation(item: FromItemOf<'source'>, alias: string, around: Surroundings): Relation {
+function namedRelation(item: FromItemOf<'source'>, alias: string, around: QueryScope): Relation {
   const { planner, views } = around;
   const view = views.get(item.name);
   if (view === undefined) {
@@ -58,7 +58,7 @@ function namedRelation(item: FromItemOf<'source'>, alias: string, around: Surrou
 }
 
 /** A query of WITH is planned for each use, so that conditions reach its sources. A random one is held, so that its uses agree. */
-function planView(name: string, { query, views }: View, around: Surroundings): Selection {
+function planView(name: string, { query, views }: View, around: QueryScope): Selection {
   const { planner } = around;
   const site = planner.viewSites.get(query);
   // It must not see the columns around the place where it is used.
@@ -88,7 +88,7 @@ function useCount(name: string, owner: Query): number {
   return [owner, ...queriesIn(owner)].flatMap(fromItemsOf).filter((item) => item.kind === 'source' && item.name === name).length;
 }
 
-function lateralRelation(query: Query, alias: string, before: readonly Field[], around: Surroundings): Partner {
+function lateralRelation(query: Query, alias: string, before: readonly Field[], around: QueryScope): Partner {
   // Its steps may become part of this plan, so each use must count.
   if (around.planner.selections.get(query)?.outer.uses.length === 0) return subqueryRelation(around.select(query, around, 'source'), alias);
   if (around.planner.selections.has(query)) around.planner.count(query);

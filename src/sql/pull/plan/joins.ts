@@ -13,7 +13,7 @@ import { BOOLEAN, heldTime } from '../../types.ts';
 import { hasCorrelatedCall, hasParameter } from './correlation.ts';
 import { allOf, conjunctsIn, filtered, intoSides, sideOf, split, withKeys } from './filters.ts';
 import { InnerScope } from './names.ts';
-import type { Surroundings } from './planner.ts';
+import type { QueryScope } from './planner.ts';
 import { type Relation, starOf, timeOf } from './relations.ts';
 import { crossed, type JoinStep, joined, type LateralStep, placesFrom, rearranged, type Step } from './steps.ts';
 import { scopeFor } from './subqueries.ts';
@@ -32,7 +32,7 @@ interface Common {
   readonly values: readonly [Checked, Checked];
 }
 
-export function joinRelation(left: Relation, right: Partner, join: Join, around: Surroundings): Relation {
+export function joinRelation(left: Relation, right: Partner, join: Join, around: QueryScope): Relation {
   const { width } = left.step;
   const rightFields = shifted(right.fields, width);
   const fields = [...left.fields, ...rightFields];
@@ -88,7 +88,7 @@ function appended(input: Step, lateral: LateralStep): Step {
   return { ...lateral, input, width: input.width + lateral.width };
 }
 
-function commonOf(left: readonly Field[], right: readonly Field[], join: Join, { planner }: Surroundings): Common[] {
+function commonOf(left: readonly Field[], right: readonly Field[], join: Join, { planner }: QueryScope): Common[] {
   const references = join.form === 'NATURAL' ? sharedNames(left, right, join) : join.using;
   if (references === undefined) return [];
   refuseRepeats(references, 'column');

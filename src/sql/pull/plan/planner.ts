@@ -91,14 +91,14 @@ export class Planner {
   }
 }
 
-/** What lies around a SELECT. */
-export interface Surroundings {
+/** What a SELECT takes from the queries around it. */
+export interface QueryScope {
   readonly planner: Planner;
   readonly views: Views;
   /** Set inside a subquery of an expression or of LATERAL. */
   readonly outer: Outer | undefined;
   /** Queries hold each other. Their clauses reach `planSelect` through this, so that the files need not import each other. */
-  readonly select: (query: Query, around: Surroundings, use: Use) => Selection;
+  readonly select: (query: Query, around: QueryScope, use: Use) => Selection;
 }
 
 /** Returns the outermost nodes of the expressions that pass the test. */

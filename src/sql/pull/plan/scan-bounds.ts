@@ -21,7 +21,7 @@ export const MAX_KEYS = 10_000;
 const [ROWTIME, ROWPARTITION, ROWOFFSET] = [0, 1, 2];
 const ALL: Span = { from: 0, to: Number.MAX_SAFE_INTEGER };
 
-export class Reach {
+export class ScanBounds {
   readonly #scan: ScanStep;
   readonly #runtime: Runtime;
 

@@ -19,14 +19,14 @@ import { planGroups } from './groups.ts';
 import { InnerScope, NO_SOURCE_NAME, standardNameOf } from './names.ts';
 import { checkOrder, finish, type NamedItem } from './order.ts';
 import { planOver } from './over.ts';
-import type { Planner, Selection, Surroundings, Use } from './planner.ts';
+import type { Planner, QueryScope, Selection, Use } from './planner.ts';
 import { starOf, timeOf } from './relations.ts';
 import { ItemAliases, type Stage } from './scopes.ts';
 import { exploded, type Step } from './steps.ts';
 import { planSubqueries, withSubqueries } from './subqueries.ts';
 
 /** @throws SqlError */
-export function planSelect(query: Query, outside: Surroundings, use: Use = 'result'): Selection {
+export function planSelect(query: Query, outside: QueryScope, use: Use = 'result'): Selection {
   const { planner } = outside;
   planner.count(query);
   if (query.emit !== undefined)

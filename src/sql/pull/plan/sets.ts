@@ -9,12 +9,12 @@ import { commonType } from '../../expressions/widening.ts';
 import { columnAt, type Field } from '../../plan/fields.ts';
 import type { FromItemOf } from '../../syntax/tree.ts';
 import { ISO_TIMESTAMP, type SqlType, STRING } from '../../types.ts';
-import type { SelectedColumn, Selection, Surroundings } from './planner.ts';
+import type { QueryScope, SelectedColumn, Selection } from './planner.ts';
 import type { Relation } from './relations.ts';
 import { concatenated, projected, SINGLE, type Step } from './steps.ts';
 import { scopeFor } from './subqueries.ts';
 
-export function setRelation({ operator, isAll, operands }: FromItemOf<'set'>, around: Surroundings): Relation {
+export function setRelation({ operator, isAll, operands }: FromItemOf<'set'>, around: QueryScope): Relation {
   const selections = operands.map((query) => around.select(query, around, 'operand'));
   const given = selections.map(({ columns }) => columns.map(({ type, literal }, at) => literal ?? columnAt(at, type)));
   const { types, rows } = unifiedRows(given, operands, `query of ${operator}`);
@@ -25,7 +25,7 @@ export function setRelation({ operator, isAll, operands }: FromItemOf<'set'>, ar
   return relationOf(step, (selections[0] as Selection).columns, types);
 }
 
-export function valuesRelation(item: FromItemOf<'values'>, around: Surroundings): Relation {
+export function valuesRelation(item: FromItemOf<'values'>, around: QueryScope): Relation {
   const scope = scopeFor(item.rows.flat(), [], around);
   const given = item.rows.map((row) => row.map((value) => check(value, scope)));
   const places = item.rows.map((row) => ({ start: (row[0] as Place).start, end: (row.at(-1) as Place).end }));

@@ -11,7 +11,7 @@ import { childrenOf } from '../../syntax/walk.ts';
 import { arrayOf, BOOLEAN, NULL, type SqlType, STRING, typeText } from '../../types.ts';
 import { CORRELATED } from './correlation.ts';
 import { InnerScope, Outer } from './names.ts';
-import { findAll, type Planner, type Selection, type Surroundings, type Use } from './planner.ts';
+import { findAll, type Planner, type QueryScope, type Selection, type Use } from './planner.ts';
 import { limited, placesFrom, type Subquery } from './steps.ts';
 
 type Nested = Selection & { readonly outer: Outer };
@@ -20,7 +20,7 @@ type Nested = Selection & { readonly outer: Outer };
 const MAX_NULLABLE_COLUMNS = 4;
 
 /** Plans the subqueries in expressions that are over these fields. */
-export function planSubqueries(expressions: readonly Expression[], fields: readonly Field[], around: Surroundings): void {
+export function planSubqueries(expressions: readonly Expression[], fields: readonly Field[], around: QueryScope): void {
   for (let level = expressions; level.length > 0; level = level.flatMap(childrenOf)) {
     level = findAll(level, (node) => 'query' in node);
     for (const node of level) if ('query' in node) planNested(node.query, fields, around, 'operand');
@@ -28,7 +28,7 @@ export function planSubqueries(expressions: readonly Expression[], fields: reado
 }
 
 /** Plans a query that may use these fields. */
-export function planNested(query: Query, fields: readonly Field[], around: Surroundings, use: Use): Nested {
+export function planNested(query: Query, fields: readonly Field[], around: QueryScope, use: Use): Nested {
   const { selections, selectCount } = around.planner;
   const known = selections.get(query);
   if (known !== undefined) return known;
@@ -39,7 +39,7 @@ export function planNested(query: Query, fields: readonly Field[], around: Surro
 }
 
 /** Returns the scope in which to check these expressions of FROM. */
-export function scopeFor(expressions: readonly Expression[], fields: readonly Field[], around: Surroundings): Scope {
+export function scopeFor(expressions: readonly Expression[], fields: readonly Field[], around: QueryScope): Scope {
   planSubqueries(expressions, fields, around);
   return withSubqueries(new InnerScope(around, fields), around.planner);
 }

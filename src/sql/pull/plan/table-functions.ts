@@ -10,7 +10,7 @@ import { columnAt, type Field } from '../../plan/fields.ts';
 import type { FromItemOf } from '../../syntax/tree.ts';
 import { BIGINT } from '../../types.ts';
 import type { Partner } from './joins.ts';
-import type { Surroundings } from './planner.ts';
+import type { QueryScope } from './planner.ts';
 import { SINGLE } from './steps.ts';
 import { scopeFor } from './subqueries.ts';
 
@@ -21,7 +21,7 @@ interface Made {
 }
 
 /** `before` has the fields that its arguments may use. */
-export function functionRelation(item: FromItemOf<'function'>, alias: string, before: readonly Field[], around: Surroundings): Partner {
+export function functionRelation(item: FromItemOf<'function'>, alias: string, before: readonly Field[], around: QueryScope): Partner {
   const { call: node } = item;
   around.planner.countSource(item);
   const fn = tableFunctionOf(functionNamed(around.planner.dialect.functions, node.name, node));

@@ -4,7 +4,7 @@ import type { Windowed } from '../../../streams/state/keys.ts';
 import { firstColumnOf } from '../../catalog/source.ts';
 import type { Row, Value } from '../../types.ts';
 import type { Batch, Extent, StoredRow, StoredTable } from '../data.ts';
-import { Reach } from '../plan/scan-bounds.ts';
+import { ScanBounds } from '../plan/scan-bounds.ts';
 import type { ScanStep } from '../plan/steps.ts';
 import { type Batches, costOf, drive, type Execution, type Operator, type Work } from './execution.ts';
 import { Fold } from './fold.ts';
@@ -14,15 +14,15 @@ import { Records } from './records.ts';
 const PARALLEL_LOOKUPS = 32;
 
 export async function* scan(step: ScanStep, run: Execution): Batches {
-  const reach = new Reach(step, run.quietRuntime);
+  const bounds = new ScanBounds(step, run.quietRuntime);
   // A store has neither ROWPARTITION nor ROWOFFSET.
   const needsRecords = step.source.kind === 'STREAM' || step.isLocating || step.needed.includes(1) || step.needed.includes(2);
   const table = needsRecords ? undefined : run.data.stored(step.source);
-  if (table !== undefined) return yield* drive(storedRows(table, reach, run.signal), new StoredScan(step, run), run);
+  if (table !== undefined) return yield* drive(storedRows(table, bounds, run.signal), new StoredScan(step, run), run);
   const records = await Records.open(step, run);
   // A later record replaces an earlier one, so a table needs all of them.
   if (step.source.kind === 'TABLE') return yield* drive(records.read({}), new Fold(step, records, run), run);
-  const stream = new StreamScan(step, reach, records, run);
+  const stream = new StreamScan(step, bounds, records, run);
   if (!stream.isEmpty) yield* drive(records.read(stream.extent), stream, run);
 }
 
@@ -34,10 +34,10 @@ class StreamScan implements Operator<Batch> {
   readonly #records: Records;
   readonly #test: (row: Row) => boolean;
 
-  constructor({ conditions }: ScanStep, reach: Reach, records: Records, run: Execution) {
+  constructor({ conditions }: ScanStep, bounds: ScanBounds, records: Records, run: Execution) {
     this.cost = costOf(conditions);
-    this.extent = reach.extent();
-    const { from, to } = reach.times();
+    this.extent = bounds.extent();
+    const { from, to } = bounds.times();
     // A record without a timestamp has a negative one, and counts as a failure unless a condition excludes it.
     this.#times = { from: from || Number.NEGATIVE_INFINITY, to: to === Number.MAX_SAFE_INTEGER ? Number.POSITIVE_INFINITY : to };
     this.#partitions = this.extent.partitions && new Set(this.extent.partitions);
@@ -63,11 +63,11 @@ class StreamScan implements Operator<Batch> {
   }
 }
 
-async function* storedRows(table: StoredTable, reach: Reach, signal: AbortSignal): AsyncIterable<readonly StoredRow[]> {
-  const [keys, span] = [reach.keys(), reach.windows()];
+async function* storedRows(table: StoredTable, bounds: ScanBounds, signal: AbortSignal): AsyncIterable<readonly StoredRow[]> {
+  const [keys, span] = [bounds.keys(), bounds.windows()];
   if (span !== undefined && span.from > span.to) return;
   if (keys === undefined) {
-    const range = reach.range();
+    const range = bounds.range();
     if (range.from === undefined || range.to === undefined || range.from <= range.to) yield* table.scan(range, signal);
     return;
   }
