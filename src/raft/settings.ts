@@ -17,7 +17,7 @@ export interface RaftHostSettings {
   readonly quiesceAfterMs: number;
   /** When a broker fails, this many of the groups that it led begin their elections per {@link CAMPAIGN_PACE_MS}. */
   readonly campaignsPerPace: number;
-  /** While this many groups have just opened or lost their leader and do not rest yet, the others wait for their turn. */
+  /** While this many groups have just opened or lost their leader and have not quiesced yet, the others wait for their turn. */
   readonly maxStartingGroups: number;
   /** The disk is fresh while no flush has been waiting for longer than this. */
   readonly diskFreshMs: number;

@@ -5,7 +5,7 @@ import type { VirtualTime } from '../../src/testing/world/virtual-environment.ts
 const FLOOD_MS = [2_000, 15_000] as const;
 const EBB_MS = [1_000, 10_000] as const;
 
-/** Decides which topics are currently idle, so that their groups go to rest and are woken again. */
+/** Decides which topics are currently idle, so that their groups quiesce and are woken again. */
 export class IdleTopics {
   readonly #time: VirtualTime;
   readonly #random: SeededRandom;

@@ -30,7 +30,7 @@ export interface WorkloadShape {
   readonly administers: boolean;
   /** Whether topics get more partitions and different replica counts. */
   readonly resizes: boolean;
-  /** Whether topics are sometimes idle for seconds, so that their groups go to rest. */
+  /** Whether topics are sometimes idle for seconds, so that their groups quiesce. */
   readonly rests: boolean;
   /** A consumer group reads the topics, and its members come and go. */
   readonly groups: boolean;

@@ -145,7 +145,7 @@ export class RecordedCore extends RaftCore {
 
   #observed(): Observed {
     const { role, term, vote, leader, commitIndex: commit, lastIndex, lastTerm, durableIndex: durable, quiesced } = this;
-    return { role, term, vote, leader, commit, lastIndex, lastTerm, durable, rests: quiesced, isDamaged: this.damage !== undefined };
+    return { role, term, vote, leader, commit, lastIndex, lastTerm, durable, quiesced, isDamaged: this.damage !== undefined };
   }
 
   /** A log that ends in the same index and term is the same log. */

@@ -18,7 +18,7 @@ import type { Observed, TraceEvent, TraceMessage, TraceStep } from './trace.ts';
 
 type MessageOf<T extends TraceMessage['type']> = Extract<TraceMessage, { type: T }>;
 
-const COMPARED = ['role', 'term', 'vote', 'leader', 'commit', 'lastIndex', 'lastTerm', 'durable', 'rests', 'isDamaged'] as const;
+const COMPARED = ['role', 'term', 'vote', 'leader', 'commit', 'lastIndex', 'lastTerm', 'durable', 'quiesced', 'isDamaged'] as const;
 const NO_TICKS = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY] as const;
 
 export class SpecReplica {
@@ -29,7 +29,7 @@ export class SpecReplica {
   vote = 0;
   leader = 0;
   commit = 0;
-  rests = false;
+  quiesced = false;
   isDamaged = false;
   log: SpecLog;
   readonly disk: Disk;
@@ -41,8 +41,8 @@ export class SpecReplica {
   /** Responses to the current campaign. */
   #granted = new Set<number>();
   #refused = new Set<number>();
-  /** Set per event: a leader says that the group rests, or logs were compared. */
-  #quiesced: 'idle' | 'steady' | undefined;
+  /** Set per event: a leader says that the group quiesces, or logs were compared. */
+  #toldToQuiesce: 'idle' | 'steady' | undefined;
   #judged = false;
   /** A voter refused only because of the log. */
   #isBehind = false;
@@ -69,7 +69,7 @@ export class SpecReplica {
   explain({ what, ticks, log, after }: TraceEvent): void {
     this.#ticks += ticks ?? 0;
     this.#ticked(ticks ?? 0);
-    this.#quiesced = undefined;
+    this.#toldToQuiesce = undefined;
     this.#judged = false;
     this.#change = new LogChange(log);
     this.#happened(what, after);
@@ -94,7 +94,7 @@ export class SpecReplica {
     must(after.commit <= Math.max(this.commit, log.last), 'came back with a commit index that it never had');
     this.role = 'follower';
     this.leader = 0;
-    this.rests = false;
+    this.quiesced = false;
     this.isDamaged = false;
     this.term = after.term;
     this.vote = after.vote;
@@ -362,7 +362,7 @@ export class SpecReplica {
       this.promises.mayAnswerHeartbeat(from, term, 0);
       return;
     }
-    if (quiesce) this.#quiesced = steady ? 'steady' : commit === this.log.last ? 'idle' : undefined;
+    if (quiesce) this.#toldToQuiesce = steady ? 'steady' : commit === this.log.last ? 'idle' : undefined;
     must(commit <= this.log.last, () => `a heartbeat commits ${commit}, and the log ends at ${this.log.last}`);
     this.#followCommit(commit);
     this.promises.mayAnswerHeartbeat(from, term, readContext);
@@ -501,16 +501,16 @@ export class SpecReplica {
       this.#take(this.role === 'preCandidate' ? 'LosePreVote' : 'LoseVote');
       this.#becomeFollower(0);
     }
-    if (after.rests !== this.rests) this.#restOrWake();
+    if (after.quiesced !== this.quiesced) this.#quiesceOrWake();
   }
 
   /**
-   * A steady group rests while records flow, once its leader is ready and its members are settled. Any other rests when it is idle: the
+   * A steady group quiesces while records flow, once its leader is ready and its members are settled. Any other does when it is idle: the
    * leader knows that a majority has its whole log (the others are offline, which a trace does not show), and a follower has it on disk.
    */
-  #restOrWake(): void {
-    this.rests = !this.rests;
-    if (!this.rests) {
+  #quiesceOrWake(): void {
+    this.quiesced = !this.quiesced;
+    if (!this.quiesced) {
       this.#take('Wake');
       return;
     }
@@ -520,12 +520,12 @@ export class SpecReplica {
       const whole = membersOf(configuration).filter((id) => id === this.id || this.followers.match.get(id) === last);
       const isSettled = configurationIndex <= this.commit && membersOf(configuration).length === configuration.voters.length;
       const isSteady = isSettled && this.log.termAt(this.commit) === this.term;
-      must(isSteady || (isIdle && holdsMajority(configuration, new Set(whole))), () => `rests when only ${whole} have all of its log`);
-      this.#take('Rest');
+      must(isSteady || (isIdle && holdsMajority(configuration, new Set(whole))), () => `quiesces when only ${whole} have all of its log`);
+      this.#take('Quiesce');
     } else {
-      must(this.role === 'follower' && this.leader !== 0 && this.#quiesced !== undefined, 'rests without a leader that says so');
-      must(isIdle || this.#quiesced === 'steady', 'rests before all of its log is durable and committed');
-      this.#take('FollowToRest');
+      must(this.role === 'follower' && this.leader !== 0 && this.#toldToQuiesce !== undefined, 'quiesces without a leader that says so');
+      must(isIdle || this.#toldToQuiesce === 'steady', 'quiesces before all of its log is durable and committed');
+      this.#take('FollowToQuiesce');
     }
   }
 
@@ -583,8 +583,8 @@ export class SpecReplica {
   }
 
   #compare(after: Observed): void {
-    const { role, term, vote, leader, commit, rests, isDamaged, log, disk } = this;
-    const own = { role, term, vote, leader, commit, lastIndex: log.last, lastTerm: log.lastTerm, durable: disk.index, rests, isDamaged };
+    const { role, term, vote, leader, commit, quiesced, isDamaged, log, disk } = this;
+    const own = { role, term, vote, leader, commit, lastIndex: log.last, lastTerm: log.lastTerm, durable: disk.index, quiesced, isDamaged };
     for (const key of COMPARED) if (own[key] !== after[key]) throw new Rejected(`${key} should be ${own[key]}, and is ${after[key]}`);
   }
 

@@ -65,7 +65,7 @@ export interface Observed {
   readonly lastTerm: number;
   readonly durable: number;
   /** The group has nothing to do, and no clock runs. */
-  readonly rests: boolean;
+  readonly quiesced: boolean;
   /** Its log conflicts with a majority, so it no longer participates. */
   readonly isDamaged: boolean;
 }

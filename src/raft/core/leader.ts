@@ -9,7 +9,7 @@ import { UNNUMBERED } from './lane.ts';
 import type { RaftLog } from './log.ts';
 import type { NextReady } from './next-ready.ts';
 import { Progress } from './progress.ts';
-import { hasLanesToMajority, type Rest, RestTimer } from './quiescence.ts';
+import { hasLanesToMajority, type QuiescenceMode, QuiescenceTimer } from './quiescence.ts';
 import { Quorum } from './quorum.ts';
 import { ReadRounds } from './read-index.ts';
 import type { AppendResponse, Configuration, HeartbeatRequest, HeartbeatResponse, LogCheck, Proposal, RaftOptions } from './types.ts';
@@ -31,7 +31,7 @@ export class Leader {
   readonly #reads = new ReadRounds();
   readonly #progress = new Map<ReplicaId, Progress>();
   readonly #divergence: DivergenceDetector;
-  readonly #rest: RestTimer;
+  readonly #quiescence: QuiescenceTimer;
   #configuration: Configuration;
   #quorum: Quorum;
   /** True if there may be something new to send. */
@@ -57,7 +57,7 @@ export class Leader {
     this.#log = log;
     this.#next = next;
     this.#divergence = new DivergenceDetector(options.id, log);
-    this.#rest = new RestTimer(options);
+    this.#quiescence = new QuiescenceTimer(options);
     this.#configuration = configuration;
     this.#quorum = new Quorum(configuration);
     this.setConfiguration(configuration);
@@ -131,7 +131,7 @@ export class Leader {
   /** Called after this leader has appended an entry to its log. */
   appended(entry: Entry): void {
     this.#uncommittedBytes += entrySize(entry);
-    this.#rest.hasAppended = true;
+    this.#quiescence.hasAppended = true;
     this.#dirty = true;
   }
 
@@ -139,7 +139,7 @@ export class Leader {
    * Advances by one tick. Unless `disksStall` is set, the leader steps down if no majority answers or replication makes no progress
    * (CheckQuorum, thesis 6.2). It waits for answers that are on their way. The group quiesces if it has been well for long enough.
    */
-  tick(disksStall: boolean): 'lead' | 'stepDown' | Rest {
+  tick(disksStall: boolean): 'lead' | 'stepDown' | QuiescenceMode {
     const { electionTicks, heartbeatTicks, quiesceTicks = 0 } = this.#options;
     this.#committedBefore = this.#committedAtTick;
     this.#committedAtTick = this.#log.commitIndex;
@@ -153,13 +153,13 @@ export class Leader {
       if (this.#stalledTicks > electionTicks) return 'stepDown';
     }
     if (++this.#checkElapsed >= electionTicks && !this.#checkQuorum()) return 'stepDown';
-    const rest = quiesceTicks > 0 ? this.#tickRest() : undefined;
-    if (rest !== undefined) {
-      this.#broadcastHeartbeat(rest);
+    const quiescence = quiesceTicks > 0 ? this.#tickQuiescence() : undefined;
+    if (quiescence !== undefined) {
+      this.#broadcastHeartbeat(quiescence);
       // A member added while its broker was down is not yet marked silent. Mark it, because only silent members are sought when a broker
       // returns.
-      for (const progress of this.#progress.values()) if (this.#rest.isAway(progress)) progress.lose();
-      return rest;
+      for (const progress of this.#progress.values()) if (this.#quiescence.isAway(progress)) progress.lose();
+      return quiescence;
     }
     if (++this.#heartbeatElapsed >= heartbeatTicks) this.#broadcastHeartbeat();
     return 'lead';
@@ -169,7 +169,7 @@ export class Leader {
   wake(): void {
     this.#committedAtTick = this.#log.commitIndex;
     this.#committedBefore = this.#log.commitIndex;
-    this.#rest.reset();
+    this.#quiescence.reset();
     this.#stalledTicks = 0;
     this.#checkElapsed = 0;
     this.#heartbeatElapsed = this.#options.heartbeatTicks;
@@ -284,7 +284,7 @@ export class Leader {
   }
 
   read(context: number): void {
-    this.#rest.reset();
+    this.#quiescence.reset();
     this.#reads.add(context);
   }
 
@@ -484,18 +484,18 @@ export class Leader {
   }
 
   /** It repeats an open read round to the followers that may have lost it. */
-  #broadcastHeartbeat(rest?: Rest): void {
+  #broadcastHeartbeat(quiescence?: QuiescenceMode): void {
     this.#heartbeatElapsed = 0;
-    const check = this.#divergence.nextCheck(rest !== undefined);
+    const check = this.#divergence.nextCheck(quiescence !== undefined);
     for (const progress of this.#progress.values()) {
       const readContext = progress.isAskedToConfirm ? 0 : this.#reads.openRound;
-      const isDue = rest === undefined ? readContext > 0 || progress.isDue : !this.#rest.isAway(progress);
+      const isDue = quiescence === undefined ? readContext > 0 || progress.isDue : !this.#quiescence.isAway(progress);
       progress.unanswered++;
-      if (isDue) this.#sendHeartbeat(progress, readContext, check, rest);
+      if (isDue) this.#sendHeartbeat(progress, readContext, check, quiescence);
     }
   }
 
-  #sendHeartbeat(progress: Progress, readContext: number, check: LogCheck | undefined, rest?: Rest): void {
+  #sendHeartbeat(progress: Progress, readContext: number, check: LogCheck | undefined, quiescence?: QuiescenceMode): void {
     const commit = Math.min(progress.matchIndex, this.#log.commitIndex);
     const verdict = this.#divergence.verdictOn(progress.replicaId);
     const sentCheck = check !== undefined && progress.matchIndex >= check.index ? check : undefined;
@@ -509,20 +509,20 @@ export class Leader {
       term: this.#term,
       commit,
       readContext,
-      quiesce: rest !== undefined,
+      quiesce: quiescence !== undefined,
       check: verdict ?? sentCheck,
       verdict: verdict !== undefined,
       over,
     };
-    this.#next.messages.push(rest === 'steady' ? { ...heartbeat, steady: true } : heartbeat);
+    this.#next.messages.push(quiescence === 'steady' ? { ...heartbeat, steady: true } : heartbeat);
   }
 
-  /** A group in a joint configuration never rests, because it must leave that configuration soon. */
-  #tickRest(): Rest | undefined {
+  /** A group in a joint configuration never quiesces, because it must leave that configuration soon. */
+  #tickQuiescence(): QuiescenceMode | undefined {
     const { lastIndex, commitIndex, durableIndex, configurationIndex } = this.#log;
     const isChanging = this.#quorum.isJoint || configurationIndex > commitIndex || this.#transferee !== 0;
     const isAsking = this.#reads.isWaiting || this.#reads.openRound !== 0 || this.#divergence.isDisputed;
-    return this.#rest.tick({
+    return this.#quiescence.tick({
       progress: this.#progress,
       quorum: this.#quorum,
       isSettled: this.isReady && !isChanging && !isAsking,

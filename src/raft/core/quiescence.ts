@@ -8,10 +8,10 @@ import type { RaftOptions } from './types.ts';
  * - steady: records keep flowing, and the host watches the lanes for the leader.
  * - idle: any input wakes the group. This is for groups with learners, or with a member on a broker of an older release.
  */
-export type Rest = 'steady' | 'idle';
+export type QuiescenceMode = 'steady' | 'idle';
 
-/** The leader's state, as far as it decides on a rest. */
-export interface Restless {
+/** The leader's state, as far as it decides on quiescence. */
+export interface LeaderState {
   readonly progress: ReadonlyMap<ReplicaId, Progress>;
   readonly quorum: Quorum;
   /** True if the leader is ready, and has no transfer, read, dispute or change of members under way. */
@@ -22,9 +22,9 @@ export interface Restless {
 }
 
 /** Decides when a leader quiesces its group. */
-export class RestTimer {
+export class QuiescenceTimer {
   readonly #options: RaftOptions;
-  /** The number of consecutive ticks at which the group could have rested. */
+  /** The number of consecutive ticks at which the group could have quiesced. */
   #ticks = 0;
   /** True if an entry was appended since the last tick. */
   hasAppended = false;
@@ -37,17 +37,17 @@ export class RestTimer {
     this.#ticks = 0;
   }
 
-  /** Returns the rest once it has been possible for `quiesceTicks`, and a majority and every reachable member has answered in that time. */
-  tick(leader: Restless): Rest | undefined {
+  /** Returns the mode once it has been possible for `quiesceTicks`, and a majority and every reachable member has answered in that time. */
+  tick(leader: LeaderState): QuiescenceMode | undefined {
     const { id, quiesceTicks = 0 } = this.#options;
     const present = [...leader.progress.values()].filter((progress) => !this.isAway(progress));
-    const rest = this.#possibleRest(leader, present);
-    if (rest === undefined || (rest === 'idle' && this.hasAppended)) this.#ticks = 0;
+    const mode = this.#possibleMode(leader, present);
+    if (mode === undefined || (mode === 'idle' && this.hasAppended)) this.#ticks = 0;
     this.hasAppended = false;
-    if (rest === undefined) return undefined;
+    if (mode === undefined) return undefined;
     if (++this.#ticks === 1) for (const progress of leader.progress.values()) progress.answered = false;
     if (this.#ticks < quiesceTicks || !present.every(({ answered }) => answered)) return undefined;
-    return leader.quorum.holds((voter) => voter === id || present.some(({ replicaId }) => replicaId === voter)) ? rest : undefined;
+    return leader.quorum.holds((voter) => voter === id || present.some(({ replicaId }) => replicaId === voter)) ? mode : undefined;
   }
 
   /** Reports whether the member is unreachable, so that the group may quiesce without it. */
@@ -55,7 +55,7 @@ export class RestTimer {
     return silent || (this.#options.isAway?.(brokerId) ?? false);
   }
 
-  #possibleRest(leader: Restless, present: readonly Progress[]): Rest | undefined {
+  #possibleMode(leader: LeaderState, present: readonly Progress[]): QuiescenceMode | undefined {
     // A heartbeat of a read round would wake its follower again if it arrived late.
     if (!leader.isSettled || present.some((each) => each.state !== 'replicate' || each.probation > 0 || each.isAskedToConfirm))
       return undefined;
@@ -66,7 +66,7 @@ export class RestTimer {
   }
 }
 
-export function hasLanesToMajority({ quorum, progress }: Pick<Restless, 'quorum' | 'progress'>, id: ReplicaId): boolean {
+export function hasLanesToMajority({ quorum, progress }: Pick<LeaderState, 'quorum' | 'progress'>, id: ReplicaId): boolean {
   return quorum.holds((voter) => {
     const follower = progress.get(voter);
     return voter === id || (follower?.lane.isMoving === true && !follower.silent);

@@ -14,7 +14,7 @@ import { NextReady } from './next-ready.ts';
 import { PersistQueue } from './persistence.ts';
 import type { FollowerProgress } from './progress.ts';
 import { Pull } from './pull.ts';
-import type { Rest } from './quiescence.ts';
+import type { QuiescenceMode } from './quiescence.ts';
 import { SoftStateTracker } from './soft-state.ts';
 import type { Configuration, HeartbeatRequest, LogCheck, Message, Proposal, RaftOptions, Ready, Role } from './types.ts';
 
@@ -35,7 +35,7 @@ export class RaftCore {
   /** The leader state. It is set exactly when this replica is the leader. */
   #leader: Leader | undefined;
   /** Set while the group is quiesced. */
-  #rest: Rest | undefined;
+  #quiescence: QuiescenceMode | undefined;
   readonly #pull: Pull;
   readonly #elector: Elector;
   readonly #softState: SoftStateTracker;
@@ -111,7 +111,7 @@ export class RaftCore {
    * {@link checkLanes} for the host's obligations (hazard B39).
    */
   get quiesced(): boolean {
-    return this.#rest !== undefined;
+    return this.#quiescence !== undefined;
   }
   /**
    * The index from which a leader's entries cannot continue this log, because the chains differ before it, or 0 if there is none. It means
@@ -142,7 +142,7 @@ export class RaftCore {
     if (this.#leader !== undefined) {
       const verdict = this.#leader.tick(disksStall);
       if (verdict === 'stepDown') this.#becomeFollower(this.#elector.term);
-      else if (verdict !== 'lead') this.#rest = verdict;
+      else if (verdict !== 'lead') this.#quiescence = verdict;
       return;
     }
     this.#elector.tick();
@@ -153,7 +153,7 @@ export class RaftCore {
    */
   wake(by: ReplicaId | 0 = 0): void {
     if (!this.quiesced) return;
-    this.#rest = undefined;
+    this.#quiescence = undefined;
     this.#leader?.wake();
     if (this.#leader === undefined && this.#elector.leader !== by)
       this.#follower.respondToHeartbeat(this.#elector.leader as ReplicaId, this.#elector.term, 0, true);
@@ -164,7 +164,7 @@ export class RaftCore {
    * the host must call this now and then until it returns false, which means that nothing is awaited.
    */
   checkLanes(): boolean {
-    const verdict = this.#rest === 'steady' ? this.#leader?.checkLanes() : undefined;
+    const verdict = this.#quiescence === 'steady' ? this.#leader?.checkLanes() : undefined;
     if (verdict === 'wake') this.wake();
     return verdict === 'waiting';
   }
@@ -392,7 +392,7 @@ export class RaftCore {
 
   /** Reports whether the message is part of ordinary replication, which does not wake a steady group. */
   #keepsSteady(message: Message): boolean {
-    if (this.#rest !== 'steady' || message.term !== this.#elector.term) return false;
+    if (this.#quiescence !== 'steady' || message.term !== this.#elector.term) return false;
     if (message.type === 'append') return message.from === this.#elector.leader;
     return message.type === 'appendResponse' && this.#leader?.expects(message) === true;
   }
@@ -448,7 +448,7 @@ export class RaftCore {
 
   #appendOwn(leader: Leader, proposal: Proposal): void {
     // Wake only after the checks. The host is not told of a refused proposal, so it would not tick a group that woke for one.
-    if (this.#rest !== 'steady' || proposal.kind === EntryKind.config) this.wake();
+    if (this.#quiescence !== 'steady' || proposal.kind === EntryKind.config) this.wake();
     const entry = entryOf(proposal, this.#elector.term, this.#log.last);
     this.#log.append(entry);
     leader.appended(entry);
@@ -484,13 +484,13 @@ export class RaftCore {
       // The replica may have voted in this term before it lost its state, so it treats its vote as spent.
       if (this.#elector.vote === 0) this.#elector.vote = message.from;
     }
-    if (this.#follower.handleHeartbeat(message)) this.#rest = message.steady ? 'steady' : 'idle';
+    if (this.#follower.handleHeartbeat(message)) this.#quiescence = message.steady ? 'steady' : 'idle';
   }
 
   #stepDownIfDamaged(damage: LogCheck | undefined): void {
     if (damage === undefined) return;
     this.#follower.damage = damage;
-    this.#rest = undefined;
+    this.#quiescence = undefined;
     this.#becomeFollower(this.#elector.term);
   }
 }

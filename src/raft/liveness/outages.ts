@@ -1,6 +1,6 @@
 /**
  * Tells the groups that a peer is down, at a pace that this broker can bear. Thousands of elections at once would delay each other and
- * everything else. A group that has not been told yet stays at rest and costs nothing.
+ * everything else. A group that has not been told yet stays quiesced and costs nothing.
  *
  * If the peer was only paused, the groups that are still waiting are never told. A pause thus costs few elections, however many groups the
  * peer leads.

@@ -1,5 +1,5 @@
 /**
- * Tracks which of this broker's groups are active and which are quiesced ("at rest"). Ticks and heartbeats concern only active groups.
+ * Tracks which of this broker's groups are active and which are quiesced. Ticks and heartbeats concern only active groups.
  * A quiesced group may be busy with records. It is visited only while it waits for answers, so ten thousand idle ones cost nothing.
  *
  * A group must be quiesced on all its brokers or on none. Its core arranges that (`tick` in core/leader.ts). However, a heartbeat can be
@@ -125,11 +125,11 @@ export class Quiescence {
   settle(replica: RaftReplica): void {
     if (replica.closed) return;
     const { quiesced, damage, term, leader } = replica.core;
-    const rests = quiesced || damage !== undefined;
+    const isInactive = quiesced || damage !== undefined;
     const known = this.#quiesced.get(replica);
-    if (!rests || known?.term !== term || known.leader !== leader) {
+    if (!isInactive || known?.term !== term || known.leader !== leader) {
       this.#wake(replica);
-      if (!rests) return;
+      if (!isInactive) return;
       this.#quiesce(replica);
     }
     if (replica.keepsReleasable) this.#unreleased.add(replica);
@@ -229,14 +229,14 @@ export class Quiescence {
   }
 
   #wake(replica: RaftReplica): void {
-    const rest = this.#quiesced.get(replica);
-    if (rest === undefined) return;
+    const known = this.#quiesced.get(replica);
+    if (known === undefined) return;
     this.#quiesced.delete(replica);
     this.#toWake.delete(replica);
     this.#unreleased.delete(replica);
     this.#waiting.delete(replica);
     this.#incomplete.delete(replica);
-    for (const digest of rest.digests) digest.remove(rest.hash);
+    for (const digest of known.digests) digest.remove(known.hash);
     this.#active.add(replica);
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Paces the groups that open, and those that have lost their leader (outages.ts). Such a group costs ticks, votes and heartbeats until it
- * has a leader and rests. If a broker opened 100,000 at once, they would delay each other's elections, and the fastest broker would win
+ * has a leader and quiesces. If a broker opened 100,000 at once, they would delay each other's elections, and the fastest broker would win
  * those that were meant for the others.
  */
 import type { RaftReplica, ReplicaHost } from '../replica/replica.ts';

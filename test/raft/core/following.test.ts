@@ -207,7 +207,7 @@ describe('a follower that gets a heartbeat', () => {
     const last = { type: 'heartbeat', from: 2, quiesce: true } as const;
     const one = following([1, 2]);
     expect([one.hear({ ...last, commit: 2 }).messages, one.core.quiesced]).toEqual([[], true]);
-    // Late messages leave the replica at rest. New information wakes it.
+    // Late messages leave the replica quiesced. New information wakes it.
     one.hear({ ...last, commit: 2 });
     one.hear({ type: 'heartbeatResponse', from: 3 });
     expect([one.core.quiesced, one.tick(100).messages]).toEqual([true, []]);
@@ -233,19 +233,19 @@ describe('a follower that gets a heartbeat', () => {
   });
 
   test('never campaigns while quiesced, and reports waking up unless the leader woke it', () => {
-    const resting = () => {
+    const quiescent = () => {
       const one = following([1, 2]);
       one.hear({ type: 'heartbeat', from: 2, quiesce: true, commit: 2 });
       return one;
     };
-    const one = resting();
+    const one = quiescent();
     one.core.wake();
     expect(sent(one.settle(), 'heartbeatResponse')).toMatchObject([{ to: 2, awake: true, readContext: 0 }]);
     one.core.wake();
     expect(one.settle().messages).toEqual([]);
     expect([one.tick(9).messages, sent(one.tick(), 'vote').length]).toEqual([[], 2]);
-    expect(sent(resting().hear({ type: 'append', from: 2, prevIndex: 2, prevTerm: 2 }), 'heartbeatResponse')).toEqual([]);
-    const bereft = resting();
+    expect(sent(quiescent().hear({ type: 'append', from: 2, prevIndex: 2, prevTerm: 2 }), 'heartbeatResponse')).toEqual([]);
+    const bereft = quiescent();
     bereft.core.leaderUnreachable();
     expect([bereft.settle().messages, sent(bereft.tick(), 'vote').length]).toEqual([[], 2]);
   });

@@ -293,7 +293,7 @@ describe('a leadership transfer', () => {
 
 describe('a group quiesces', () => {
   const everybody = (one: OneCore) => () => [2, 3].map((from) => beat(one, from));
-  const ticksToRest = (one: OneCore, answer: () => void, limit = 40) => {
+  const ticksToQuiesce = (one: OneCore, answer: () => void, limit = 40) => {
     for (let ticks = 1; ticks <= limit; ticks++) {
       const asked = one.tick();
       if (one.core.quiesced) return { ticks, last: sent(asked, 'heartbeat') };
@@ -304,7 +304,7 @@ describe('a group quiesces', () => {
 
   test('after the configured number of idle ticks, and tells its members', () => {
     const one = leading({ quiesceTicks: 7 });
-    const { ticks, last } = ticksToRest(one, everybody(one));
+    const { ticks, last } = ticksToQuiesce(one, everybody(one));
     expect(ticks).toBe(7);
     expect(last).toMatchObject([2, 3].map((to) => ({ to, quiesce: true, commit: 1 })));
     expect(one.tick(100).messages).toEqual([]);
@@ -317,7 +317,7 @@ describe('a group quiesces', () => {
 
   test('only after every online member has responded, even if a majority already has (B39)', () => {
     const one = leading({ quiesceTicks: 3 });
-    ticksToRest(one, () => beat(one, 2), 6);
+    ticksToQuiesce(one, () => beat(one, 2), 6);
     expect([one.core.quiesced, one.follower(3).silent]).toEqual([false, false]);
     beat(one, 3);
     one.tick();
@@ -334,13 +334,13 @@ describe('a group quiesces', () => {
     ];
     for (const ask of asks) {
       const one = leading({ quiesceTicks: 7 });
-      ticksToRest(one, everybody(one));
+      ticksToQuiesce(one, everybody(one));
       one.hear({ type: 'heartbeatResponse', from: 3 });
       expect(one.core.quiesced).toBe(true);
       ask(one);
       one.settle();
       expect(one.core.quiesced).toBe(false);
-      // Followers that were at rest get an election timeout to respond.
+      // Followers that were quiesced get an election timeout to respond.
       expect(ticksToStepDown(one)).toBeGreaterThan(10);
     }
   });
@@ -383,19 +383,19 @@ describe('a group quiesces', () => {
       if (++tick % 6 === 0) one.core.readIndex(tick);
       for (const from of [2, 3]) beat(one, from, one.settle().messages.length > 0 ? Math.floor(tick / 6) : 0);
     };
-    expect(ticksToRest(one, use).ticks).toBe(40);
-    const restless = leading();
-    expect(ticksToRest(restless, everybody(restless)).ticks).toBe(40);
+    expect(ticksToQuiesce(one, use).ticks).toBe(40);
+    const alwaysActive = leading();
+    expect(ticksToQuiesce(alwaysActive, everybody(alwaysActive)).ticks).toBe(40);
   });
 
   test('only if every member has responded or counts as offline, and no online member is behind', () => {
     const one = leading({ quiesceTicks: 7, voters: 5 });
     // Silent followers count as offline, and the others are still a majority.
-    expect(ticksToRest(one, () => [2, 3].map((from) => beat(one, from))).ticks).toBeGreaterThan(10);
+    expect(ticksToQuiesce(one, () => [2, 3].map((from) => beat(one, from))).ticks).toBeGreaterThan(10);
     const behind = leading({ quiesceTicks: 7 });
     propose(behind);
     behind.acknowledge(2);
-    expect(ticksToRest(behind, everybody(behind)).ticks).toBe(40);
+    expect(ticksToQuiesce(behind, everybody(behind)).ticks).toBe(40);
   });
 
   test('without a member whose broker is offline, if the others are a majority', () => {
@@ -403,7 +403,7 @@ describe('a group quiesces', () => {
     const one = leading({ quiesceTicks: 7, isAway: (broker) => away.has(broker) });
     propose(one);
     one.acknowledge(2);
-    const { ticks, last } = ticksToRest(one, () => beat(one, 2));
+    const { ticks, last } = ticksToQuiesce(one, () => beat(one, 2));
     expect([ticks, last.map(({ to }) => to)]).toEqual([7, [2]]);
     // An offline follower is probed as soon as the group wakes, and rarely after that.
     expect([one.follower(2).silent, one.follower(3).silent]).toEqual([false, true]);
@@ -411,6 +411,6 @@ describe('a group quiesces', () => {
     expect(sent(one.tick(), 'heartbeat').map(({ to }) => to)).toEqual([2, 3]);
     expect(sent(one.tick(2), 'heartbeat').map(({ to }) => to)).toEqual([2]);
     away.add(2);
-    expect(ticksToRest(one, () => {}, 9).ticks).toBe(9);
+    expect(ticksToQuiesce(one, () => {}, 9).ticks).toBe(9);
   });
 });

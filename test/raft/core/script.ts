@@ -3,7 +3,7 @@
  * with # are comments. Commands:
  *
  *   node ID of=N [log=1,1,2] [term=T] [commit=C] [vote=V] [quiesce=T]
- *                          a replica of N voters; `log` gives the term of each entry; it rests after T idle ticks
+ *                          a replica of N voters; `log` gives the term of each entry; it quiesces after T idle ticks
  *   tick ID [N]            campaign ID           unreachable ID        propose ID TEXT…        wake ID
  *   read ID CONTEXT        transfer ID TO        status [ID…]          log ID
  *   ready ID               handles the Readys: messages go to the network, persist units wait
@@ -19,7 +19,7 @@
  *   install ID FROM I      replaces the log of ID with the snapshot of FROM up to I
  *   snapshot ID TO I|failed      tells ID that TO has a snapshot up to I, or that it could not get one
  *   append FROM TO term=T prev=I/T commit=C log=2,2         puts a custom append into the network
- *   rest FROM TO term=T commit=C                            puts a custom last heartbeat before rest into the network
+ *   quiesce FROM TO term=T commit=C                         puts a custom last heartbeat before quiescence into the network
  */
 import type { ReplicaId } from '../../../src/base/ids.ts';
 import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
@@ -113,7 +113,7 @@ class World {
     else if (command === 'late') this.#makeLate(first, second);
     else if (command === 'duplicate') this.#network.push(this.#network.findLast((m) => m.from === first && m.to === second)!);
     else if (command === 'append') this.#network.push(handMade(first, second, words));
-    else if (command === 'rest') this.#network.push(lastHeartbeat(first, second, words));
+    else if (command === 'quiesce') this.#network.push(lastHeartbeat(first, second, words));
     else if (command === 'restart') this.#start(this.#nodes.get(first)!);
     else if (command === 'lose') this.#lose(this.#nodes.get(first)!, second);
     else if (command === 'install') this.#install(this.#nodes.get(first)!, this.#nodes.get(second)!, third ?? 0);

@@ -22,12 +22,12 @@ async function ledBy(broker: BrokerId, groups: readonly number[], cluster: Clust
   await cluster.environment.until(() => groups.every((group) => cluster.leader(group) === broker), 'one broker leads all');
 }
 
-test.each(['at rest', 'in use'])('1000 groups %s get new leaders with few flushes when their broker dies', async (state) => {
+test.each(['quiesced', 'in use'])('1000 groups %s get new leaders with few flushes when their broker dies', async (state) => {
   const groups = Array.from({ length: 1000 }, (_, group) => group);
-  const cluster = new Cluster(state === 'at rest' ? {} : { quiesceAfterMs: 0 });
+  const cluster = new Cluster(state === 'quiesced' ? {} : { quiesceAfterMs: 0 });
   await ledBy(dying, groups, cluster);
   await cluster.environment.run(3_000);
-  expect(groups.every((group) => cluster.replica(dying, group).quiesced)).toBe(state === 'at rest');
+  expect(groups.every((group) => cluster.replica(dying, group).quiesced)).toBe(state === 'quiesced');
   const flushes = () => survivors.map((broker) => cluster.node(broker).storage.wal.statistics.flushes);
   const before = flushes();
   const diedAt = cluster.environment.monotonicMs();

@@ -21,7 +21,7 @@ async function oneIteration(broker: BrokerId, forMs: number, step: () => void): 
 const terms = () => brokers.map((broker) => cluster.replica(broker).core.term);
 
 test.each([
-  ['at rest', 300],
+  ['quiesced', 300],
   ['awake', 0],
 ])('a group that is %s keeps a leader that works for 2.5 s without a tick', async (_, quiesceAfterMs) => {
   cluster = await Cluster.start([0], { quiesceAfterMs });

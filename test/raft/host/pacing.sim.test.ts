@@ -1,4 +1,4 @@
-/** A broker with many groups opens them, and replaces a peer's leaderships, only as fast as they come to rest. */
+/** A broker with many groups opens them, and replaces a peer's leaderships, only as fast as they quiesce. */
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { randomBelow } from '../../../src/base/environment.ts';
@@ -39,24 +39,24 @@ function openAll(broker: BrokerId, { areNew = true } = {}): void {
 
 const openOn = (broker: BrokerId) => [...cluster.node(broker).host.replicas].length;
 const ledBy = (broker: BrokerId) => groups.filter((group) => cluster.leader(group) === broker);
-const isAtRest = () => groups.every((group) => [...cluster.nodes.keys()].every((broker) => cluster.replica(broker, group)?.quiesced));
+const allQuiesced = () => groups.every((group) => [...cluster.nodes.keys()].every((broker) => cluster.replica(broker, group)?.quiesced));
 
 async function allLedByFirst(): Promise<void> {
   boot();
   for (const broker of brokers) openAll(broker);
-  await cluster.environment.until(isAtRest, 'all groups rest');
+  await cluster.environment.until(allQuiesced, 'all groups quiesce');
   expect(ledBy(first)).toEqual(groups);
 }
 
 describe('groups that open', () => {
-  test('wait while too many others have not come to rest', async () => {
+  test('wait while too many others have not quiesced', async () => {
     boot();
     for (const broker of brokers) openAll(broker);
     let most = 0;
     await cluster.environment.until(() => {
       most = Math.max(most, [...cluster.node(first).host.replicas].filter(({ quiesced }) => !quiesced).length);
-      return isAtRest();
-    }, 'all groups rest');
+      return allQuiesced();
+    }, 'all groups quiesce');
     expect(most).toBe(4);
   });
 
@@ -75,7 +75,7 @@ describe('groups that open', () => {
     for (const broker of [second, third]) openAll(broker);
     await cluster.environment.run(MAX_START_MS - 500);
     openAll(first);
-    await cluster.environment.until(isAtRest, 'all groups rest');
+    await cluster.environment.until(allQuiesced, 'all groups quiesce');
     expect(ledBy(first)).toEqual(groups);
   });
 
@@ -115,7 +115,7 @@ describe('the groups of a peer that is down', () => {
     await cluster.environment.run(900);
     cluster.pauses.get(first)?.resume();
     await cluster.environment.run(10_000);
-    expect([ledBy(first).length, isAtRest()]).toEqual([groups.length - 4, true]);
+    expect([ledBy(first).length, allQuiesced()]).toEqual([groups.length - 4, true]);
   });
 
   test('all get new leaders, the busy ones first', async () => {
@@ -168,7 +168,7 @@ function heal(): void {
 }
 
 test.each(seeds([1, 2, 3], further(3)))(
-  'after kills, cuts and pauses of any length, every group has a leader and rests (seed %i)',
+  'after kills, cuts and pauses of any length, every group has a leader and quiesces (seed %i)',
   async (seed) => {
     boot(seed * 7919);
     for (const broker of brokers) openAll(broker);
@@ -179,7 +179,7 @@ test.each(seeds([1, 2, 3], further(3)))(
     heal();
     for (const broker of brokers) restart(broker);
     await cluster.environment.run(30_000);
-    expect(isAtRest()).toBe(true);
+    expect(allQuiesced()).toBe(true);
     for (const group of groups) cluster.propose(cluster.leader(group) as BrokerId, 'last', group);
     await cluster.environment.run(1_000);
     for (const broker of brokers) expect(groups.map((group) => cluster.owner(broker, group).commands)).toEqual(groups.map(() => ['last']));

@@ -70,7 +70,7 @@ describe('a replica that is allowed to rejoin and cannot prove its log complete'
     await whole(cluster, victim);
     const { lastIndex } = cluster.replica(leader);
     await cluster.environment.until(() => cluster.replica(leader).inSync().includes(victim), 'its leader counts it', 10_000);
-    await cluster.environment.until(() => cluster.replica(leader).quiesced, 'the group rests', 60_000);
+    await cluster.environment.until(() => cluster.replica(leader).quiesced, 'the group quiesces', 60_000);
     expect(cluster.replica(leader).lastIndex).toBe(lastIndex);
   });
 

@@ -22,7 +22,9 @@ function groupOf(number: number) {
   return { leader, follower };
 }
 
-const steps = fc.array(fc.record({ group: fc.nat(5), what: fc.constantFrom('rest', 'rest', 'wake', 'close', 'term') }), { maxLength: 60 });
+const steps = fc.array(fc.record({ group: fc.nat(5), what: fc.constantFrom('quiesce', 'quiesce', 'wake', 'close', 'term') }), {
+  maxLength: 60,
+});
 
 test("two brokers' digests of quiesced groups match after any history, and differ if a group changes on one side only", () => {
   fc.assert(
@@ -33,9 +35,9 @@ test("two brokers' digests of quiesced groups match after any history, and diffe
         { of: theirs, replica: 'follower' },
       ] as const;
       const groups = Array.from({ length: 6 }, (_, number) => groupOf(number));
-      const settle = (side: (typeof sides)[number], group: ReturnType<typeof groupOf>, rests: boolean) => {
+      const settle = (side: (typeof sides)[number], group: ReturnType<typeof groupOf>, isQuiesced: boolean) => {
         const replica = group[side.replica];
-        replica.core.quiesced = rests;
+        replica.core.quiesced = isQuiesced;
         side.of.settle(replica as unknown as RaftReplica);
       };
       for (const side of sides) for (const group of groups) side.of.add(group[side.replica] as unknown as RaftReplica);
@@ -43,19 +45,19 @@ test("two brokers' digests of quiesced groups match after any history, and diffe
         const group = groups[number]!;
         // The sides act one after the other, as brokers do.
         for (const side of sides) {
-          // The replica is closed while at rest, and then reopened.
+          // The replica is closed while quiesced, and then reopened.
           if (what === 'close') side.of.remove(group[side.replica] as unknown as RaftReplica);
           if (what === 'close') group[side.replica].core.quiesced = false;
           if (what === 'close') side.of.add(group[side.replica] as unknown as RaftReplica);
           else settle(side, group, false);
           if (what === 'term') group[side.replica].core.term++;
-          if (what === 'rest') settle(side, group, true);
+          if (what === 'quiesce') settle(side, group, true);
         }
         expect(theirs.differs(here, ours.ledWith(there))).toBe(false);
       }
-      const resting = groups.filter(({ leader }) => leader.core.quiesced).length;
-      expect([ours.activeCount, theirs.activeCount]).toEqual([6 - resting, 6 - resting]);
-      expect(ours.ledWith(there).count).toBe(resting);
+      const quiescent = groups.filter(({ leader }) => leader.core.quiesced).length;
+      expect([ours.activeCount, theirs.activeCount]).toEqual([6 - quiescent, 6 - quiescent]);
+      expect(ours.ledWith(there).count).toBe(quiescent);
       const group = groups[alone]!;
       settle(sides[1], group, !group.follower.core.quiesced);
       expect([1, 2, 3].map(() => theirs.differs(here, ours.ledWith(there)))).toEqual([false, false, true]);
@@ -81,7 +83,7 @@ test('digests with equal counts differ if the groups or their terms differ', () 
   }
 });
 
-function restingFollowers(count: number) {
+function quiescentFollowers(count: number) {
   const quiescence = new Quiescence(there, () => true);
   const woken: number[] = [];
   const replicas = Array.from({ length: count }, (_, number) => {
@@ -96,7 +98,7 @@ function restingFollowers(count: number) {
 }
 
 test('after a difference, the groups wake a few at each tick, unless they are gone by then', () => {
-  const { quiescence, woken, replicas } = restingFollowers(2 * WAKES_PER_TICK + 2);
+  const { quiescence, woken, replicas } = quiescentFollowers(2 * WAKES_PER_TICK + 2);
   quiescence.wakeFollowed(here);
   expect(woken.splice(0)).toHaveLength(WAKES_PER_TICK);
   quiescence.remove(replicas.at(-1)!);
@@ -111,7 +113,7 @@ test.each([
   [100, 51],
   [4_000, 201],
 ])('with %i groups, differences that keep changing wake them at heartbeat %i', (count, heartbeats) => {
-  const { quiescence } = restingFollowers(count);
+  const { quiescence } = quiescentFollowers(count);
   let seq = 1;
   while (!quiescence.differs(here, { count, hash: seq })) seq++;
   expect(seq).toBe(heartbeats);

@@ -12,19 +12,19 @@ let cluster: Cluster;
 afterEach(() => cluster.assertHealthy());
 
 const others = (broker: BrokerId) => brokers.filter((other) => other !== broker);
-const rests = (broker: BrokerId, group = 0) => cluster.replica(broker, group)?.quiesced === true;
-const allRest = (groups: readonly number[] = [0], on: readonly BrokerId[] = brokers) =>
-  groups.every((group) => on.every((broker) => rests(broker, group)));
+const isQuiesced = (broker: BrokerId, group = 0) => cluster.replica(broker, group)?.quiesced === true;
+const allQuiesced = (groups: readonly number[] = [0], on: readonly BrokerId[] = brokers) =>
+  groups.every((group) => on.every((broker) => isQuiesced(broker, group)));
 
-async function untilAllRest(groups: readonly number[] = [0], on: readonly BrokerId[] = brokers): Promise<void> {
-  await cluster.environment.until(() => allRest(groups, on), 'all rest', 5_000);
+async function untilAllQuiesced(groups: readonly number[] = [0], on: readonly BrokerId[] = brokers): Promise<void> {
+  await cluster.environment.until(() => allQuiesced(groups, on), 'all quiesce', 5_000);
 }
 
-/** Starts a cluster whose groups are at rest, and returns the leader of group 0. */
-async function resting(groups: readonly number[] = [0]): Promise<BrokerId> {
+/** Starts a cluster whose groups are quiesced, and returns the leader of group 0. */
+async function quiescent(groups: readonly number[] = [0]): Promise<BrokerId> {
   cluster = await Cluster.start(groups);
   for (const group of groups) await cluster.elected(group);
-  await untilAllRest(groups);
+  await untilAllQuiesced(groups);
   return cluster.elected();
 }
 
@@ -45,7 +45,7 @@ function groupMessages(frame: Uint8Array, lane: Lane): number {
 describe('quiescence', () => {
   test('an idle group quiesces on all replicas, costs no ticks or bytes, and needs none for a proposal', async () => {
     const groups = [0, 1, 2, 3, 4];
-    const leader = await resting(groups);
+    const leader = await quiescent(groups);
     let sent = 0;
     let frames = 0;
     cluster.network.observe = (_from, _to, lane, frame) => {
@@ -67,18 +67,18 @@ describe('quiescence', () => {
     expect(sent).toBe(0);
     expect(ticks).toBe(0);
     expect(frames).toBeGreaterThan(500);
-    expect(allRest(groups)).toBe(true);
+    expect(allQuiesced(groups)).toBe(true);
     cluster.network.observe = () => {};
     cluster.propose(leader, 'a');
     for (const broker of brokers) await cluster.applied(broker, ['a']);
     await cluster.environment.run(1_000);
-    expect([allRest(groups), ticks]).toEqual([true, 0]);
+    expect([allQuiesced(groups), ticks]).toEqual([true, 0]);
     expect(cluster.leader()).toBe(leader);
     expect(cluster.replica(leader).leadership.term).toBe(term);
   });
 
   test('a group on brokers of an older release that is used occasionally, between ticks, does not quiesce', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     const replica = cluster.replica(leader);
     for (const broker of brokers) cluster.network.older.add(broker);
     replica.wake();
@@ -87,14 +87,14 @@ describe('quiescence', () => {
       for (let i = 0; i < 20; i++) {
         void use();
         await cluster.environment.run(120);
-        expect(brokers.some((broker) => rests(broker))).toBe(false);
+        expect(brokers.some((broker) => isQuiesced(broker))).toBe(false);
       }
-      await untilAllRest();
+      await untilAllQuiesced();
     }
   });
 
   test('a quiesced leader is ready, counts all replicas as in sync, confirms reads and hands over', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     const replica = cluster.replica(leader);
     await cluster.environment.run(20_000);
     expect(replica.leadership).toMatchObject({ role: 'leader', ready: true });
@@ -103,49 +103,49 @@ describe('quiescence', () => {
     const read = replica.readIndex(never);
     await cluster.environment.run(2);
     expect(await read).toBe(replica.commitIndex);
-    await untilAllRest();
+    await untilAllQuiesced();
     const to = others(leader)[0]!;
     const moved = replica.transferLeadership(replicaIdOf(to), never);
     expect(await cluster.elected(0, leader)).toBe(to);
     await moved;
-    await untilAllRest();
+    await untilAllQuiesced();
   });
 
   test('a group quiesces without a member whose broker is down, and that member starts awake and catches up', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     const away = others(leader)[0]!;
     cluster.kill(away);
     const there = brokers.filter((broker) => broker !== away);
     await cluster.environment.run(2_000);
-    expect(allRest([0], there)).toBe(true);
+    expect(allQuiesced([0], there)).toBe(true);
     cluster.propose(leader, 'missed');
     for (const broker of there) await cluster.applied(broker, ['missed']);
-    await untilAllRest([0], there);
+    await untilAllQuiesced([0], there);
     await cluster.environment.run(5_000);
-    expect(allRest([0], there)).toBe(true);
+    expect(allQuiesced([0], there)).toBe(true);
     expect(cluster.leader()).toBe(leader);
     expect(cluster.replica(leader).inSync()).not.toContain(away);
     cluster.boot(away);
     await cluster.open(away);
-    expect(rests(away)).toBe(false);
+    expect(isQuiesced(away)).toBe(false);
     await cluster.applied(away, ['missed']);
-    await untilAllRest();
+    await untilAllQuiesced();
     expect(cluster.leader()).toBe(leader);
   });
 
   test('a group does not quiesce without a majority', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     for (const away of others(leader)) cluster.kill(away);
     await cluster.environment.run(300);
-    expect(rests(leader)).toBe(false);
+    expect(isQuiesced(leader)).toBe(false);
     await cluster.environment.run(3_000);
-    expect(rests(leader)).toBe(false);
+    expect(isQuiesced(leader)).toBe(false);
     expect(cluster.replica(leader).leadership.role).not.toBe('leader');
   });
 
   test('a group does not quiesce if it has just lost its majority', async () => {
     for (let ms = 50; ms <= 350; ms += 50) {
-      const leader = await resting();
+      const leader = await quiescent();
       cluster.propose(leader, 'a');
       await cluster.environment.run(ms);
       for (const away of others(leader)) cluster.kill(away);
@@ -155,7 +155,7 @@ describe('quiescence', () => {
   });
 
   test('a member that is cut off for a while catches up when its broker is heard again', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     const away = others(leader)[0]!;
     const there = brokers.filter((broker) => broker !== away);
     cluster.network.isolate(away, there);
@@ -164,11 +164,11 @@ describe('quiescence', () => {
     for (const broker of there) await cluster.applied(broker, ['missed']);
     cluster.network.heal();
     await cluster.applied(away, ['missed']);
-    await untilAllRest();
+    await untilAllQuiesced();
   });
 
   test('a quiesced group keeps no entries in memory that are in segments', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     cluster.propose(leader, 'x');
     for (const broker of brokers) await cluster.applied(broker, ['x']);
     await cluster.environment.run(500);
@@ -184,16 +184,16 @@ describe('quiescence', () => {
     const configuration: Configuration = { voters: voters.slice(0, 2), outgoing: [], learners: voters.slice(2) };
     for (const broker of brokers) await cluster.open(broker, 0, broker === brokers[0], undefined, configuration);
     const leader = await cluster.elected();
-    await untilAllRest();
+    await untilAllQuiesced();
     await cluster.environment.run(3_000);
-    expect(allRest()).toBe(true);
+    expect(allQuiesced()).toBe(true);
     cluster.propose(leader, 'a');
     for (const broker of brokers) await cluster.applied(broker, ['a']);
-    await untilAllRest();
+    await untilAllQuiesced();
     cluster.kill(brokers[2]!);
     await cluster.environment.run(2_000);
     expect(cluster.leader()).toBe(leader);
-    expect(rests(leader)).toBe(true);
+    expect(isQuiesced(leader)).toBe(true);
   });
 
   test('a learner that is added while its broker is down gets the log when the broker is back', async () => {
@@ -205,19 +205,19 @@ describe('quiescence', () => {
     for (const broker of [one, other]) await cluster.open(broker, 0, broker === one, undefined, configuration);
     const leader = await cluster.elected();
     cluster.propose(leader, 'missed');
-    await untilAllRest([0], [one, other]);
+    await untilAllQuiesced([0], [one, other]);
     const replica = cluster.replica(leader);
     await expect(replica.transferLeadership(replicaIdOf(away), never)).rejects.toThrow('is not another voter');
-    expect(allRest([0], [one, other])).toBe(true);
+    expect(allQuiesced([0], [one, other])).toBe(true);
     replica.changeMembers({ voters: configuration.voters, learners: voters.slice(2) });
-    await untilAllRest([0], [one, other]);
+    await untilAllQuiesced([0], [one, other]);
     expect(() => replica.changeMembers({ voters, learners: [] })).toThrow('has not caught up');
-    expect(allRest([0], [one, other])).toBe(true);
+    expect(allQuiesced([0], [one, other])).toBe(true);
     cluster.boot(away);
     await cluster.open(away, 0, false, undefined, configuration);
     await cluster.applied(away, ['missed']);
     replica.changeMembers({ voters, learners: [] });
-    await untilAllRest();
+    await untilAllQuiesced();
     expect(replica.configuration).toEqual({ voters, outgoing: [], learners: [] });
   });
 
@@ -228,15 +228,15 @@ describe('quiescence', () => {
     const configuration: Configuration = { voters: voters.slice(0, 2), outgoing: [], learners: voters.slice(2) };
     for (const broker of brokers) await cluster.open(broker, 0, broker === brokers[0], undefined, configuration);
     const leader = await cluster.elected();
-    await untilAllRest();
+    await untilAllQuiesced();
     cluster.replica(leader).changeMembers({ voters, learners: [] });
     const isJoint = (broker: BrokerId) => cluster.replica(broker).configuration.outgoing.length > 0;
     expect(isJoint(leader)).toBe(true);
     while (brokers.some(isJoint)) {
-      for (const broker of brokers) expect(isJoint(broker) && rests(broker)).toBe(false);
+      for (const broker of brokers) expect(isJoint(broker) && isQuiesced(broker)).toBe(false);
       await cluster.environment.run(0.1);
     }
-    await untilAllRest();
+    await untilAllQuiesced();
     for (const broker of brokers) expect(cluster.replica(broker).configuration).toEqual({ voters, outgoing: [], learners: [] });
   });
 
@@ -246,27 +246,27 @@ describe('quiescence', () => {
     const configuration = { voters: configurationOf(0).voters.slice(0, 1), outgoing: [], learners: [] };
     await cluster.open(brokers[0]!, 0, true, undefined, configuration);
     await cluster.elected();
-    await untilAllRest([0], [brokers[0]!]);
+    await untilAllQuiesced([0], [brokers[0]!]);
     cluster.propose(brokers[0]!, 'a');
     await cluster.applied(brokers[0]!, ['a']);
-    await untilAllRest([0], [brokers[0]!]);
+    await untilAllQuiesced([0], [brokers[0]!]);
   });
 });
 
 describe('B39: a quiesced group is never stuck', () => {
   test('if the leader dies', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     cluster.kill(leader);
     await moves(leader, 500);
   });
 
   test('if the leader is cut off: it is replaced and steps down', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     cluster.network.isolate(leader, others(leader));
     await moves(leader, 2_000);
     await cluster.environment.until(() => cluster.replica(leader).leadership.role !== 'leader', 'the old leader steps down', 2_000);
     cluster.network.heal();
-    await untilAllRest();
+    await untilAllQuiesced();
   });
 
   test('if a follower misses the quiesce message', async () => {
@@ -286,15 +286,15 @@ describe('B39: a quiesced group is never stuck', () => {
     const before = new Map(brokers.map((broker) => [broker, cluster.owner(broker).events.length]));
     await cluster.environment.until(() => missed > 0, 'a quiesce is lost');
     await cluster.environment.run(1);
-    expect([rests(leader), rests(deaf)]).toEqual([true, false]);
-    await cluster.environment.until(() => !rests(leader), 'the leader wakes', 400);
-    await untilAllRest();
+    expect([isQuiesced(leader), isQuiesced(deaf)]).toEqual([true, false]);
+    await cluster.environment.until(() => !isQuiesced(leader), 'the leader wakes', 400);
+    await untilAllQuiesced();
     expect(cluster.replica(leader).leadership).toMatchObject({ role: 'leader', term });
     for (const broker of brokers) expect(cluster.owner(broker).events.slice(before.get(broker))).toEqual([]);
   });
 
   test('if a follower restarts before it is seen as down', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     const follower = others(leader)[0]!;
     const { term } = cluster.replica(leader).leadership;
     cluster.node(follower).storage.wal.dead = true;
@@ -302,14 +302,14 @@ describe('B39: a quiesced group is never stuck', () => {
     cluster.nodes.delete(follower);
     cluster.boot(follower);
     await cluster.open(follower);
-    await cluster.environment.until(() => !rests(leader), 'the leader wakes', 400);
-    await untilAllRest();
+    await cluster.environment.until(() => !isQuiesced(leader), 'the leader wakes', 400);
+    await untilAllQuiesced();
     expect(cluster.leader()).toBe(leader);
     expect(cluster.replica(leader).leadership.term).toBe(term);
   });
 
   test('if the leader restarts before it is seen as down', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     cluster.node(leader).storage.wal.dead = true;
     void cluster.node(leader).host.stop();
     cluster.nodes.delete(leader);
@@ -319,43 +319,43 @@ describe('B39: a quiesced group is never stuck', () => {
     expect(cluster.environment.monotonicMs()).toBeLessThan(4_000);
     cluster.propose(next, 'a');
     for (const broker of brokers) await cluster.applied(broker, ['a']);
-    await untilAllRest();
+    await untilAllQuiesced();
   });
 
   test("if the leader's replica is closed while its broker is up", async () => {
     const groups = [0, 1, 2];
-    const leader = await resting(groups);
+    const leader = await quiescent(groups);
     const closing = cluster.node(leader).host.close(groupKey(0));
     await cluster.environment.run(5);
     await closing;
     await moves(leader, 2_500);
-    await untilAllRest([1, 2]);
+    await untilAllQuiesced([1, 2]);
   });
 
   test("if a follower's replica is closed while its broker is up: the leader wakes, then quiesces without it", async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     const closed = others(leader)[0]!;
     const closing = cluster.node(closed).host.close(groupKey(0));
     await cluster.environment.run(5);
     await closing;
-    await cluster.environment.until(() => !rests(leader), 'the leader wakes', 1_000);
+    await cluster.environment.until(() => !isQuiesced(leader), 'the leader wakes', 1_000);
     const open = brokers.filter((broker) => broker !== closed);
-    await untilAllRest([0], open);
+    await untilAllQuiesced([0], open);
     await cluster.environment.run(3_000);
-    await untilAllRest([0], open);
+    await untilAllQuiesced([0], open);
     expect(cluster.leader()).toBe(leader);
     expect(cluster.replica(leader).inSync()).not.toContain(closed);
     cluster.propose(leader, 'missed');
     await cluster.applied(leader, ['missed']);
-    await untilAllRest([0], open);
+    await untilAllQuiesced([0], open);
     await cluster.open(closed);
     await cluster.applied(closed, ['missed']);
-    await untilAllRest();
+    await untilAllQuiesced();
     expect(cluster.leader()).toBe(leader);
   });
 
   test('if the leader steps down without the followers noticing', async () => {
-    const leader = await resting();
+    const leader = await quiescent();
     const follower = others(leader)[0]!;
     const { term } = cluster.replica(leader).leadership;
     const response = { rejected: true, matchIndex: 0, rejectedIndex: 0, hintIndex: 0, hintTerm: 0, probation: 0 };
@@ -364,20 +364,20 @@ describe('B39: a quiesced group is never stuck', () => {
       cluster.network.receivers.get(leader)!.frame(follower, 'raft', concat(frame));
     await cluster.environment.run(1);
     expect(cluster.replica(leader).leadership.role).toBe('follower');
-    expect(others(leader).every((broker) => rests(broker))).toBe(true);
+    expect(others(leader).every((broker) => isQuiesced(broker))).toBe(true);
     const from = cluster.environment.monotonicMs();
     const next = await cluster.elected();
     expect(cluster.environment.monotonicMs() - from).toBeLessThan(2_500);
     cluster.propose(next, 'a');
     for (const broker of brokers) await cluster.applied(broker, ['a']);
-    await untilAllRest();
+    await untilAllQuiesced();
   });
 
   test.each([
     ['receive', (one: BrokerId, other: BrokerId) => `${other}>${one}`],
     ['send', (one: BrokerId, other: BrokerId) => `${one}>${other}`],
   ])('if the leader permanently cannot %s', async (_what, link) => {
-    const leader = await resting();
+    const leader = await quiescent();
     for (const other of others(leader)) cluster.network.cut.add(link(leader, other));
     await moves(leader, 3_000);
     await cluster.environment.until(() => cluster.replica(leader).leadership.role !== 'leader', 'the old leader steps down', 3_000);
@@ -387,7 +387,7 @@ describe('B39: a quiesced group is never stuck', () => {
     ['receive', (one: BrokerId, other: BrokerId) => `${other}>${one}`],
     ['send', (one: BrokerId, other: BrokerId) => `${one}>${other}`],
   ])('if a follower permanently cannot %s', async (_what, link) => {
-    const leader = await resting();
+    const leader = await quiescent();
     const follower = others(leader)[0]!;
     const { term } = cluster.replica(leader).leadership;
     for (const other of others(follower)) cluster.network.cut.add(link(follower, other));
@@ -397,7 +397,7 @@ describe('B39: a quiesced group is never stuck', () => {
     cluster.propose(leader, 'a');
     await cluster.applied(leader, ['a']);
     cluster.network.heal();
-    await untilAllRest();
+    await untilAllQuiesced();
     expect(cluster.leader()).toBe(leader);
   });
 
@@ -417,7 +417,7 @@ describe('B39: a quiesced group is never stuck', () => {
       await cluster.environment.run(150);
     }
     cluster.network.lostPerMille = 0;
-    await untilAllRest(groups);
+    await untilAllQuiesced(groups);
     for (const group of groups) {
       const leader = await cluster.elected(group);
       const commands = cluster.owner(leader, group).commands;

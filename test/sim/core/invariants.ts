@@ -99,15 +99,19 @@ export class Invariants {
   }
 
   /**
-   * A leader may rest only if every responsive replica has its whole log, committed. A follower may rest only if it has its leader's log.
+   * A leader may quiesce only if every responsive replica has its whole log, committed.
+   * A follower may quiesce only if it has its leader's log.
    */
-  rests({ id, core }: SimulatedReplica): void {
+  quiesces({ id, core }: SimulatedReplica): void {
     if (core === undefined) return;
-    check(core.commitIndex === core.lastIndex && core.durableIndex === core.lastIndex, `replica ${id} rests with something under way`);
+    check(
+      core.commitIndex === core.lastIndex && core.durableIndex === core.lastIndex,
+      `replica ${id} quiesces with something under way`,
+    );
     if (core.role !== 'leader') return;
     const members = core.progress().flatMap(({ replicaId, silent }) => (silent ? [] : [replicaId]));
     for (const other of this.#replicas.filter((each) => members.includes(each.id))) {
-      check(other.hasDurable(core.lastIndex, core.lastTerm), `replica ${id} rests without ${other.id} having all of its log`);
+      check(other.hasDurable(core.lastIndex, core.lastTerm), `replica ${id} quiesces without ${other.id} having all of its log`);
     }
   }
 

@@ -9,19 +9,19 @@ describe('simulation of the raft core', () => {
     test('300 seeds keep every invariant and recover', () => {
       let committed = 0;
       let reads = 0;
-      let rests = 0;
+      let quiescences = 0;
       let snapshots = 0;
       for (const seed of seeds(upTo(150), 150)) {
         const result = simulateCore(seed);
         committed += result.committed;
         reads += result.reads;
-        rests += result.rests;
+        quiescences += result.quiescences;
         snapshots += result.snapshots;
       }
       // A world in which nothing happens would prove nothing.
       expect(committed).toBeGreaterThan(300 * 20);
       expect(reads).toBeGreaterThan(300 * 2);
-      expect(rests).toBeGreaterThan(300 * 4);
+      expect(quiescences).toBeGreaterThan(300 * 4);
       expect(snapshots).toBeGreaterThan(50);
     });
   }

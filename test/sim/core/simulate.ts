@@ -22,8 +22,8 @@ export interface SimulationResult {
   readonly terms: number;
   readonly reads: number;
   readonly crashes: number;
-  /** How often a replica went to rest. */
-  readonly rests: number;
+  /** How often a replica quiesced. */
+  readonly quiescences: number;
   readonly memberChanges: number;
   readonly snapshots: number;
   /** A hash of everything that happened. Equal seeds give equal hashes. */
@@ -57,8 +57,8 @@ class Simulation {
   #proposals = 0;
   #context = 0;
   #crashes = 0;
-  #rests = 0;
-  readonly #resting = new Set<SimulatedReplica>();
+  #quiescences = 0;
+  readonly #quiesced = new Set<SimulatedReplica>();
   #memberChanges = 0;
   #installs = 0;
   #hash = 0x811c9dc5;
@@ -89,7 +89,7 @@ class Simulation {
     if (this.#memberChanges === 0 && !this.#replicas.some(({ lost }) => lost)) this.#expectProgressOf(this.#breakForGood());
     this.#cut.clear();
     this.#expectProgressOf(undefined);
-    if (this.#quiesceTicks > 0) this.#expectRest();
+    if (this.#quiesceTicks > 0) this.#expectQuiescence();
     const terms = Math.max(...this.#replicas.map((replica) => replica.core?.term ?? 0));
     const { committedIndex, confirmedReads } = this.#invariants;
     return {
@@ -98,7 +98,7 @@ class Simulation {
       reads: confirmedReads,
       crashes: this.#crashes,
       memberChanges: this.#memberChanges,
-      rests: this.#rests,
+      quiescences: this.#quiescences,
       snapshots: this.#installs,
       hash: this.#hash,
     };
@@ -193,7 +193,7 @@ class Simulation {
     const core = replica.core;
     if (core === undefined) return;
     this.#invariants.durable(replica);
-    this.#watchRest(replica, core.quiesced);
+    this.#watchQuiescence(replica, core.quiesced);
     this.#invariants.intact(replica);
     while (core.hasReady()) {
       const ready = core.ready();
@@ -213,12 +213,12 @@ class Simulation {
     }
   }
 
-  #watchRest(replica: SimulatedReplica, quiesced: boolean): void {
-    if (!quiesced) this.#resting.delete(replica);
-    else if (!this.#resting.has(replica)) {
-      this.#resting.add(replica);
-      this.#rests++;
-      this.#invariants.rests(replica);
+  #watchQuiescence(replica: SimulatedReplica, quiesced: boolean): void {
+    if (!quiesced) this.#quiesced.delete(replica);
+    else if (!this.#quiesced.has(replica)) {
+      this.#quiesced.add(replica);
+      this.#quiescences++;
+      this.#invariants.quiesces(replica);
     }
   }
 
@@ -457,8 +457,8 @@ class Simulation {
     return outgoing.length === 0 && members.every(({ replicaId }) => this.#replicas[replicaId - 1]?.core?.commitIndex === target);
   }
 
-  /** The members of an idle group must all go to rest, unless one is permanently gone. */
-  #expectRest(): void {
+  /** The members of an idle group must all quiesce, unless one is permanently gone. */
+  #expectQuiescence(): void {
     let members: SimulatedReplica[] = [];
     for (let tick = 0; tick < LIVENESS_TICKS; tick++) {
       this.#calmTick();
@@ -469,7 +469,7 @@ class Simulation {
       if (leader !== undefined && members.every(({ core }) => core?.quiesced === true)) return;
     }
     const states = members.map(({ id, core }) => `${id}: ${core?.role} quiesced ${core?.quiesced}`);
-    throw new Error(`liveness: not at rest within ${LIVENESS_TICKS} ticks; ${states.join('; ')}`);
+    throw new Error(`liveness: not quiesced within ${LIVENESS_TICKS} ticks; ${states.join('; ')}`);
   }
 
   #calmTick(): void {

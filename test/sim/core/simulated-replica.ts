@@ -116,8 +116,8 @@ export class SimulatedReplica {
   }
 
   /**
-   * Simulates what the host's heartbeats reveal about another broker: it is silent, or the two disagree about who rests (hazard B39). This
-   * must be enough to keep a resting group from getting stuck.
+   * Simulates what the host's heartbeats reveal about another broker: it is silent, or the two disagree about who has quiesced
+   * (hazard B39). This must be enough to keep a quiesced group from getting stuck.
    */
   hear(other: SimulatedReplica, silent: boolean): void {
     const { core } = this;
