@@ -279,7 +279,7 @@ export class SqlEngine {
     };
   }
 
-  /** A statement that changes a running query returns only after every worker has seen it. So a pull query need not read the catalog. */
+  /** A statement that changes a running query returns only after every worker has seen it. So a read of state can skip the catalog. */
   async #preparePull(query: Query, call: Call, slot: Slot): Promise<Prepared> {
     const { catalogLog, persistent, warnings } = this.#parts;
     const prepare = async (context: Context) => {

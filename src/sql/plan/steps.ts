@@ -1,6 +1,6 @@
 /**
- * The plan of a streaming query. It is plain JSON. A persistent query stores it, and is never planned again, so an upgrade cannot change what
- * it computes or how its state is laid out. Add kinds and fields, and never change the meaning of one.
+ * The plan of a streaming query. It is plain JSON. A persistent query stores it, and is never planned again, so an upgrade cannot
+ * change what it computes or how its state is laid out. Add kinds and fields, and never change the meaning of one.
  *
  * Each step passes on records with a key and a row. A key of one column is its value, and a key of several is an array. A windowed key is
  * `{ key, start, end }`. A null row is a tombstone.

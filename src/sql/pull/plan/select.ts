@@ -30,7 +30,7 @@ export function planSelect(query: Query, outside: QueryScope, use: Use = 'result
   const { planner } = outside;
   planner.count(query);
   if (query.emit !== undefined)
-    throw new SqlError('A pull query cannot hold one with EMIT. Put EMIT at the very end, or leave it out.', query);
+    throw new SqlError('A pull query cannot hold a query with EMIT. Put EMIT at the very end, or leave it out.', query);
   if (query.partitionBy[0] !== undefined)
     throw new SqlError('PARTITION BY sets the key of a stream, and a pull query makes none. Leave it out.', query.partitionBy[0]);
   const around = { ...outside, views: viewsOf(query, outside.views) };
