@@ -1,6 +1,6 @@
 /**
  * The states that an operator can give a broker: draining (leads nothing for a while), decommissioning (leaves permanently) and active. The
- * controller's decision records only the state. The broker then transfers its leaderships (broker/drain.ts), and the controller moves its
+ * controller's decision records only the state. The broker then transfers its leaderships (broker/membership/drain.ts), and the controller moves its
  * replicas and removes it (evacuation.ts).
  *
  * A change is refused if it would weaken the cluster. A broker is drained so that it can be stopped, so the others must suffice. A broker

@@ -2,7 +2,7 @@
  * Operator requests for topics, brokers and the cluster. These are functions of the newest image, which the runtime runs on the leading
  * controller. One log entry decides an operation atomically. If the requested state already holds, no entry is written, so a request can be
  * retried after a lost response. Longer work is level-triggered from the image alone, and is done by the partition leaders
- * (broker/reassignments.ts) and the controller's own passes.
+ * (broker/membership/reassignments.ts) and the controller's own passes.
  */
 import { unreachable } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';

@@ -1,5 +1,5 @@
 /**
- * A process for test-cluster.test.ts. It starts and closes clusters, and after each prints what would keep it alive, which should be
+ * A process for test-cluster.sim.test.ts. It starts and closes clusters, and after each prints what would keep it alive, which should be
  * nothing.
  */
 import { setImmediate } from 'node:timers/promises';

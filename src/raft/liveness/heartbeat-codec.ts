@@ -14,7 +14,7 @@
  *  24  u32  number of quiesced groups that the sender leads and shares with the receiver
  *  28  u32  their hash (quiescence.ts)
  *  32  u64  heardSeq
- *  40  heartbeat and heartbeatResponse messages of active groups, laid out as in codec.ts
+ *  40  heartbeat and heartbeatResponse messages of active groups, laid out as in frames/codec.ts
  *
  * Version 2 has no heardSeq. A peer gets it until its own heartbeats have the flag numbersFrames, which older releases ignore.
  * Version 1 can still be read. Its header ends at byte 24, and it has no quiesced groups.

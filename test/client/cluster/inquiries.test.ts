@@ -1,4 +1,4 @@
-/** Tests how the SDK detects a wrong address, attempt by attempt. reach.test.ts tests the consequences with real brokers. */
+/** Tests how the SDK detects a wrong address, attempt by attempt. reachability.sim.test.ts tests the consequences. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { LogFields } from '../../../src/base/environment.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
