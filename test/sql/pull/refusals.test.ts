@@ -14,7 +14,7 @@ test.each([
   ['SELECT «*»', 'Add FROM'],
   ['SELECT «NULL» FROM orders', 'has no type'],
   ['SELECT id FROM orders PARTITION BY «id»', 'Leave it out'],
-  ['SELECT * FROM («SELECT * FROM orders EMIT CHANGES»)', 'cannot hold one with EMIT'],
+  ['SELECT * FROM («SELECT * FROM orders EMIT CHANGES»)', 'cannot hold a query with EMIT'],
   ['SELECT * FROM orders JOIN «orders» ON true', 'Two sources are named ORDERS'],
   ['SELECT «id» FROM orders JOIN users ON true', 'Several sources have a column ID'],
   ['SELECT 1 FROM orders o JOIN users u ON «o.id = u.id»', 'cannot be compared'],
