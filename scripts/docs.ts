@@ -48,7 +48,7 @@ export function parts(): readonly Part[] {
     { page: 'docs/kafka-compatibility.md', name: 'topic settings without effect', text: idleTopicTable() },
     { page: 'docs/kafka-compatibility.md', name: 'differences in answers', text: differenceTable() },
     { page: 'docs/kafka-compatibility-java.md', name: "differences in Java's methods", text: methodTable() },
-    { page: 'docs/operations/from-kafka.md', name: "Kafka's other settings", text: kafkaTable() },
+    { page: 'docs/reference/kafka-settings.md', name: "Kafka's other settings", text: kafkaTable() },
     { page: 'docs/reference/metrics.md', name: 'metrics', text: metricsTable() },
     { page: 'docs/security/rights.md', name: 'actions', text: actionTable() },
     { page: 'docs/testing-your-code.md', name: 'loyalty.ts', text: source('examples/testing/loyalty.ts') },
