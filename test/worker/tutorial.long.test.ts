@@ -10,7 +10,7 @@ import { root } from '../../scripts/repository.ts';
 import { DevCluster } from '../dev-cluster.ts';
 import { tutorialProgram, tutorialStep } from '../tutorial.ts';
 
-test('the tutorial leads from a first record through a connector and a query to a job', { timeout: 240_000 }, async ({ signal }) => {
+test('the tutorial leads from a first record through a connector and a query to a job', async ({ signal }) => {
   const cwd = mkdtempSync(join(tmpdir(), 'flotilla-tutorial-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   await using cluster = await DevCluster.start({ quiet: true, args: ['--set', `flotilla.connect.file.roots=${cwd}`] });
