@@ -40,7 +40,7 @@ test('a broker imports only the listed folders and packages at its start', () =>
       ...words('base broker controller coordinator gen http kafka metadata platform port'),
       ...words('queue raft record registry rpc rsm schema security server storage'),
     ],
-    packages: words('@bufbuild/protobuf @grpc/grpc-js @node-rs/crc32 level lz4-napi pino re2js snappy'),
+    packages: words('@bufbuild/protobuf @grpc/grpc-js level lz4-napi pino re2js snappy'),
   });
 });
 
@@ -51,7 +51,7 @@ test('a running broker can load only the listed folders and packages besides tho
     packages: ever.packages.filter((name) => !atStart.packages.includes(name)),
   }).toEqual({
     folders: ['admin', 'client', 'values'],
-    packages: words('@marcbachmann/cel-js @valibot/to-json-schema croner jose prom-client valibot ws'),
+    packages: words('@marcbachmann/cel-js @node-rs/crc32 @valibot/to-json-schema croner jose prom-client valibot ws'),
   });
 });
 
