@@ -1,7 +1,8 @@
 /** Writes the profiles file and the files with the profiles' secrets. Comments in the profiles file are preserved. */
 import { existsSync } from 'node:fs';
-import { mkdir, realpath, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, realpath, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { rename } from '../../platform/disk/rename.ts';
 import type { Document } from 'yaml';
 import type { Secret } from '../../base/secret.ts';
 import { yamlDocument } from '../files/yaml.ts';

@@ -1,7 +1,8 @@
 /** Writes keys and configuration files durably. Each has the right mode from the start, and none is left partly written. */
 import { randomBytes } from 'node:crypto';
-import { mkdir, open, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, open, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
+import { rename } from '../../platform/disk/rename.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 
 export interface PlannedFile {

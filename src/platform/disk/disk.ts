@@ -9,6 +9,7 @@ import { promisify } from 'node:util';
 import type { Disk, DiskFile, DiskLock, DiskSpace, OpenOptions } from '../../base/environment.ts';
 import { DirectWrites, openDirect } from './direct-writes.ts';
 import { acquireLock } from './lock.ts';
+import { rename } from './rename.ts';
 
 /** Linux's IOV_MAX. A writev with more buffers fails with EINVAL. */
 const IOV_MAX = 1024;
@@ -75,7 +76,7 @@ export class NodeDisk implements Disk {
   }
 
   rename(from: string, to: string): Promise<void> {
-    return fsPromises.rename(from, to);
+    return rename(from, to);
   }
 
   remove(path: string): Promise<void> {

@@ -13,6 +13,7 @@ import type { DiskLock } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { isAlive } from '../process/alive.ts';
 import { hasKernelLocks, type KernelLock, lockFile } from './kernel-lock.ts';
+import { rename } from './rename.ts';
 
 interface Process {
   readonly pid: number;
@@ -146,7 +147,7 @@ async function createLock(path: string, self: string): Promise<boolean> {
 async function removeStale(path: string, stale: string, attempt: number): Promise<void> {
   const aside = `${path}.stale.${process.pid}.${attempt}`;
   try {
-    await fs.rename(path, aside);
+    await rename(path, aside);
   } catch (error) {
     if (codeOf(error) === 'ENOENT') return;
     throw error;

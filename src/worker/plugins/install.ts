@@ -1,8 +1,9 @@
 /** Installs packages into a plugin directory with npm. No install script runs, and no shell. */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
+import { rename } from '../../platform/disk/rename.ts';
 import { quoted } from '../../base/format-value.ts';
 import { ConnectorError } from '../../connect/index.ts';
 import { libraryFolder, type ShippedConnector } from './shipped.ts';
