@@ -20,7 +20,11 @@ function runOn(node) {
   // The IPC channel closes when this process dies for any reason. The command then exits as it does after Ctrl-C.
   const child = spawn(node, [fileURLToPath(main)].concat(process.argv.slice(2)), { stdio: ['inherit', 'inherit', 'inherit', 'ipc'] });
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'];
-  for (const signal of signals) process.on(signal, () => child.kill(signal));
+  const forward = (signal) => {
+    // On Windows, the console tells the child itself, and `kill` would end it at once.
+    if (process.platform !== 'win32') child.kill(signal);
+  };
+  for (const signal of signals) process.on(signal, forward);
   child.on('exit', (code, signal) => {
     if (signal === null) process.exit(code);
     for (const each of signals) process.removeAllListeners(each);

@@ -144,6 +144,13 @@ describe('a supervisor', () => {
     expect([first.starts, second().starts]).toEqual([1, 2]);
   });
 
+  test('does not kill a process that takes long to open its data', () => {
+    const { first } = machine();
+    first.say({ type: 'stoppable' });
+    vi.advanceTimersByTime(2 * HUNG_SECONDS * 1000);
+    expect([first.isRunning, first.starts]).toEqual([true, 1]);
+  });
+
   test('does not kill a process that keeps reporting, and forgets its failures after a while', () => {
     const { first, second } = machine();
     for (let life = 1; life <= 8; life++) {

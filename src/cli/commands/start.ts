@@ -8,9 +8,11 @@ import { explain, UsageError } from '../failures.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
 import type { Session } from '../session.ts';
 
-export async function start({ streams, signal }: Session, options: ConfigOptions): Promise<void> {
+export async function start(session: Session, options: ConfigOptions): Promise<void> {
+  const { streams, signal } = session;
   tuneHeap();
   const parent = Parent.find();
+  parent?.onStop(() => session.interrupt());
   const log = openLogger();
   try {
     await runMachine({ sources: await readSources(options, streams.env), log, parent, signal });
@@ -21,9 +23,11 @@ export async function start({ streams, signal }: Session, options: ConfigOptions
 }
 
 /** `flotilla start --supervised ID`, which a supervisor runs for each of its brokers. */
-export async function startSupervised({ signal }: Session, id: number): Promise<void> {
+export async function startSupervised(session: Session, id: number): Promise<void> {
   tuneHeap();
   const parent = Parent.find();
   if (parent === undefined) throw new UsageError('--supervised is for the processes that broker.processes starts. Leave it out.');
-  await (await import('../../server/processes/supervised.ts')).runSupervised(id, parent, signal);
+  const { runSupervised } = await import('../../server/processes/supervised.ts');
+  parent.onStop(() => session.interrupt());
+  await runSupervised(id, parent, session.signal);
 }

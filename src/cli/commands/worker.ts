@@ -18,6 +18,7 @@ import { workerParts } from '../worker/parts.ts';
 export async function worker(session: Session, options: ConfigOptions): Promise<void> {
   const { streams, flags, signal } = session;
   const parent = Parent.find();
+  parent?.onStop(() => session.interrupt());
   const log = openLogger();
   const report = (error: unknown) => {
     parent?.failed(explain(error));

@@ -1,11 +1,12 @@
 /** The worker of `flotilla dev`. It is a child process that starts when it is first needed, and stops when its parent does. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { closeSync, openSync, readdirSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { kafkaKeyOf } from '../../broker/config/kafka.ts';
 import { rowOf } from '../../broker/config/sources.ts';
 import { brokerMallocSettings } from '../../platform/process/heap.ts';
 import { MAIN } from '../../server/processes/broker-process.ts';
+import { ChildStop } from '../../server/processes/child-stop.ts';
 import type { ChildMessage } from '../../server/processes/parent.ts';
 import { workerSetting } from '../../worker/config/keys.ts';
 import { type DevLogin, PASSWORD_FILE } from './security.ts';
@@ -36,7 +37,8 @@ export function isForWorker(assignment: string): boolean {
 
 export class DevWorker {
   readonly #options: DevWorkerOptions;
-  #child: ChildProcess | undefined;
+  /** Undefined while no worker runs. */
+  #stop: ChildStop | undefined;
   #exited: Promise<unknown> = Promise.resolve();
   #notBeforeMs = 0;
   #delayed: NodeJS.Timeout | undefined;
@@ -48,7 +50,7 @@ export class DevWorker {
   /** Does nothing if the worker is running or was stopped. If it has just ended, it starts a little later. */
   start(): void {
     const waitMs = this.#notBeforeMs - performance.now();
-    if (this.#child !== undefined || waitMs === Number.POSITIVE_INFINITY) return;
+    if (this.#stop !== undefined || waitMs === Number.POSITIVE_INFINITY) return;
     if (waitMs > 0) {
       clearTimeout(this.#delayed);
       this.#delayed = setTimeout(() => this.start(), waitMs).unref();
@@ -65,7 +67,8 @@ export class DevWorker {
       detached: true,
     });
     closeSync(log);
-    this.#child = child;
+    const stop = new ChildStop(child);
+    this.#stop = stop;
     note(`worker started (pid ${child.pid}, log ${file})`);
     let lastWords = `see ${file}`;
     child.on('message', (message: ChildMessage) => {
@@ -77,20 +80,17 @@ export class DevWorker {
       lastWords = error.message;
     });
     this.#exited = new Promise((resolve) => child.once('close', resolve)).then(() => {
-      this.#child = undefined;
+      this.#stop = undefined;
       this.#notBeforeMs = Math.max(this.#notBeforeMs, performance.now() + RESTART_MS);
-      note(child.exitCode === 0 || child.killed ? 'worker stopped' : `worker failed (${child.signalCode ?? lastWords})`);
+      note(child.exitCode === 0 || stop.isRequested ? 'worker stopped' : `worker failed (${child.signalCode ?? lastWords})`);
     });
   }
 
   /** Stops it for good. It is killed after `timeoutMs`. */
   async stop(timeoutMs: number): Promise<void> {
     this.#notBeforeMs = Number.POSITIVE_INFINITY;
-    const child = this.#child;
-    child?.kill('SIGTERM');
-    const timer = setTimeout(() => child?.kill('SIGKILL'), timeoutMs);
+    this.#stop?.request(timeoutMs);
     await this.#exited;
-    clearTimeout(timer);
   }
 
   #arguments(): string[] {

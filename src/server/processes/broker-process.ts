@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isAlive } from '../../platform/process/alive.ts';
 import { brokerHeapFlags, brokerMallocSettings } from '../../platform/process/heap.ts';
+import { ChildStop } from './child-stop.ts';
 import { ProcessFailure } from './failure.ts';
 import type { ChildMessage, ParentMessage } from './parent.ts';
 
@@ -50,6 +51,7 @@ export class BrokerProcess {
   readonly #onEvent: (event: BrokerEvent) => void;
   readonly #options: BrokerProcessOptions;
   #child: ChildProcess | undefined;
+  #stop: ChildStop | undefined;
   #exited: Promise<void> = Promise.resolve();
 
   constructor(id: number, address: string, files: BrokerFiles, onEvent: (event: BrokerEvent) => void, options: BrokerProcessOptions = {}) {
@@ -69,8 +71,8 @@ export class BrokerProcess {
    * exits first.
    */
   async start(): Promise<void> {
-    // A process that was just killed may still be exiting, or its exit may not have been reported yet.
-    if (this.#child?.pid !== undefined && (this.#child.killed || !isAlive(this.#child.pid))) await this.#exited;
+    // A process that was just killed or stopped may still be exiting, or its exit may not have been reported yet.
+    if (this.#child?.pid !== undefined && (this.#child.killed || this.#stop?.isRequested || !isAlive(this.#child.pid))) await this.#exited;
     if (this.#child !== undefined) return;
     const { config, pid } = this.#files;
     const { within = [], environment } = this.#options;
@@ -86,6 +88,7 @@ export class BrokerProcess {
     });
     if (log !== 'inherit') closeSync(log);
     this.#child = child;
+    this.#stop = new ChildStop(child);
     this.state = 'starting';
     if (child.pid !== undefined && pid !== undefined) writeFileSync(pid, `${child.pid}\n`);
     this.#onEvent({ id: this.id, what: 'started', detail: `pid ${child.pid}` });
@@ -105,13 +108,10 @@ export class BrokerProcess {
 
   /** Stops the broker cleanly, which transfers its leaderships. Sends SIGKILL after `timeoutMs`. */
   async stop(timeoutMs: number): Promise<void> {
-    const child = this.#child;
-    if (child === undefined) return;
+    if (this.#child === undefined) return;
     this.state = 'stopping';
-    child.kill('SIGTERM');
-    const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
+    this.#stop?.request(timeoutMs);
     await this.#exited;
-    clearTimeout(timer);
   }
 
   get #seeLog(): string {

@@ -5,6 +5,8 @@
 import type { ConfigSources } from '../../broker/config/sources.ts';
 
 export type ChildMessage =
+  /** The first message: the process now listens for a {@link StopMessage}. */
+  | { readonly type: 'stoppable' }
   | { readonly type: 'ready' }
   /** From the worker of `flotilla dev`: a sentence for the user. */
   | { readonly type: 'note'; readonly text: string }
@@ -34,6 +36,11 @@ export type ParentMessage =
   /** Tells the machine's first process why the other processes are not ready. */
   | { readonly type: 'others'; readonly others: readonly string[] };
 
+/** Asks for a clean stop. */
+export interface StopMessage {
+  readonly type: 'stop';
+}
+
 const MEMORY_INTERVAL_MS = 1000;
 
 /** The process that started this one in order to watch it, if there is one. */
@@ -55,8 +62,18 @@ export class Parent {
     if (process.connected) process.send?.(message, undefined, undefined, () => {}); // Ignore errors: the parent may have just died.
   }
 
-  /** Node buffers messages that arrive before this call. */
+  /** Call it before the process opens anything that needs a clean stop. */
+  onStop(stop: () => void): void {
+    process.on('message', (message: ParentMessage | StopMessage) => {
+      if (message.type === 'stop') stop();
+    });
+    this.send({ type: 'stoppable' });
+  }
+
+  /** Node buffers messages only until there is a listener, so do not await anything between {@link onStop} and this call. */
   listen(listener: (message: ParentMessage) => void): void {
-    process.on('message', listener);
+    process.on('message', (message: ParentMessage | StopMessage) => {
+      if (message.type !== 'stop') listener(message);
+    });
   }
 }

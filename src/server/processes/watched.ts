@@ -110,7 +110,8 @@ export class SupervisedProcess {
 
   #handleMessage(message: ChildMessage): void {
     const runState = this.#runState;
-    if (runState === undefined) return;
+    // After `stoppable`, a broker is silent while it opens its data, however long that takes.
+    if (runState === undefined || message.type === 'stoppable') return;
     runState.silentSeconds = 0;
     if (message.type === 'ready') runState.readyAtMs = performance.now();
     else if (message.type === 'failed') runState.code = message.code;

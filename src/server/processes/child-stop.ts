@@ -1,0 +1,28 @@
+import type { ChildProcess } from 'node:child_process';
+import type { ChildMessage, StopMessage } from './parent.ts';
+
+/** Stops a broker's or a worker's process cleanly. It asks over the IPC channel, because on Windows every signal ends a process at once. */
+export class ChildStop {
+  isRequested = false;
+  readonly #child: ChildProcess;
+  #isListening = false;
+
+  /** Create it right after the spawn, before the child's first message. */
+  constructor(child: ChildProcess) {
+    this.#child = child;
+    child.on('message', ({ type }: ChildMessage) => {
+      if (type === 'stoppable') this.#isListening = true;
+    });
+  }
+
+  /** Kills the child if it still runs after `timeoutMs`. */
+  request(timeoutMs: number): void {
+    const child = this.#child;
+    this.isRequested = true;
+    // A send fails only if the channel has closed, which stops the child too. A child that does not listen yet has nothing to finish.
+    if (this.#isListening) child.send({ type: 'stop' } satisfies StopMessage, () => {});
+    else child.kill('SIGTERM');
+    const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs).unref();
+    child.once('close', () => clearTimeout(timer));
+  }
+}

@@ -1,0 +1,51 @@
+/** Runs `flotilla dev` with mocks of what differs on Windows. This does not show that it works on a real one. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { root } from '../../scripts/repository.ts';
+import { freePorts, TemporaryDirectory, until } from '../processes.ts';
+
+/** Every signal kills, and the library for checksums does not load. */
+const MOCK_WINDOWS = `
+  const { prototype } = require('node:child_process').ChildProcess;
+  const { kill } = prototype;
+  prototype.kill = function () { return kill.call(this, 'SIGKILL'); };
+  const { dlopen } = process;
+  process.dlopen = (module, path) => {
+    if (path.includes('crc32')) throw new Error('The specified module could not be found.');
+    return dlopen(module, path);
+  };`;
+
+/** The launcher must first find this system's Node 24, so the system's name changes only at Ctrl-C. */
+const MOCK_LAUNCHER = `
+  Object.defineProperty(process.versions, 'node', { value: '20.0.0' });
+  process.on('SIGINT', () => Object.defineProperty(process, 'platform', { value: 'win32' }));`;
+
+test('brokers serve without native checksums, and Ctrl-C stops them and the worker cleanly', { timeout: 120_000 }, async () => {
+  using directory = new TemporaryDirectory();
+  writeFileSync(directory.join('windows.cjs'), MOCK_WINDOWS);
+  writeFileSync(directory.join('launcher.cjs'), MOCK_LAUNCHER);
+  const port = await freePorts(10);
+  const args = ['dev', '--brokers=1', `--port=${port}`, '--data=data', '--set=broker.processes=2'];
+  const launcher = spawn(process.execPath, ['--require=./launcher.cjs', join(root, 'bin/flotilla.js'), ...args], {
+    cwd: directory.path,
+    env: { ...process.env, NODE_OPTIONS: `--require=${directory.join('windows.cjs')}` },
+    detached: true,
+  });
+  onTestFinished(() => void launcher.kill('SIGKILL'));
+  let output = '';
+  for (const stream of [launcher.stdout, launcher.stderr]) stream.on('data', (text) => (output += text));
+  await until(() => /^ready /m.test(output) || launcher.exitCode !== null);
+  expect(output).toMatch(/^ready /m);
+  await until(async () => (await fetch(`http://127.0.0.1:${port}/connector-plugins`)).ok);
+
+  // A console sends Ctrl-C to all of its processes.
+  process.kill(-launcher.pid!, 'SIGINT');
+  expect(await once(launcher, 'close')).toEqual([0, null]);
+  const brokers = readFileSync(directory.join('data/broker-1.log'), 'utf8');
+  expect(brokers.match(/"checksums\.slow"/g)).toHaveLength(2);
+  expect(brokers.match(/"broker\.stopped"/g)).toHaveLength(2);
+  expect(readFileSync(directory.join('data/worker.log'), 'utf8')).toContain('"worker.stopped"');
+});
