@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 2153ff1ec954b240: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 2e5d08282e0a4b65: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
@@ -122,7 +122,7 @@ spec:
               app.kubernetes.io/instance: flotilla
       containers:
         - name: broker
-          image: flotilla
+          image: flotilla:0.1.0
           imagePullPolicy: IfNotPresent
           args:
             - start

@@ -9,6 +9,7 @@ import { Service } from 'kubernetes-models/v1/Service';
 import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments, stringify } from 'yaml';
 import { root } from '../../scripts/repository.ts';
+import { RELEASE } from '../../src/base/release.ts';
 import { readWorkerConfig } from '../../src/cli/worker/config.ts';
 import { type Manifest, ofKind, selects } from '../kubernetes/cluster.ts';
 import { TemporaryDirectory } from '../processes.ts';
@@ -120,4 +121,10 @@ test.each([
   [{ security: { user: 'admin' } }, true, /is a super user/],
 ])('%j is refused', (wrong, enabled, message) => {
   expect(() => render({ security: { enabled }, worker: { enabled: true, ...wrong } })).toThrow(message);
+});
+
+test("the default images have the release's version, and given images stay as they are", () => {
+  const imagesOf = (values: object) => JSON.stringify(render(values)).match(/(?<="image":")[^"]+/g);
+  expect(new Set(imagesOf({ worker }))).toEqual(new Set([`flotilla:${RELEASE}`, `flotilla-worker:${RELEASE}`]));
+  expect(new Set(imagesOf({ image: 'a', worker: { ...worker, image: 'b:1' } }))).toEqual(new Set(['a', 'b:1']));
 });

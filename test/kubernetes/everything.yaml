@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, a7157f6f3c7b7d2f: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 4499adade1a4239e: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.

@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 8ff5776d5d2f0f42: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, f4f225766cdec485: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
@@ -191,7 +191,7 @@ spec:
               app.kubernetes.io/instance: flotilla
       containers:
         - name: broker
-          image: flotilla
+          image: flotilla:0.1.0
           imagePullPolicy: IfNotPresent
           args:
             - start

@@ -6,7 +6,8 @@ replicas: 3
 controllers: 3
 
 # There is no published image. Build it with deploy/Dockerfile, and push it to a registry that your cluster can reach.
-image: flotilla
+# Default: flotilla, with the chart's appVersion as its tag.
+image: ""
 imagePullPolicy: IfNotPresent
 
 # Broker settings as strings, such as `log.retention.ms: 3d`. See docs/reference/broker-keys.md.
@@ -83,7 +84,8 @@ worker:
   enabled: false
   replicas: 2
   # Build it with `--target worker`. `imagePullPolicy` applies here too.
-  image: flotilla-worker
+  # Default: flotilla-worker, with the chart's appVersion as its tag.
+  image: ""
   # The directories below which connectors may use files. Mount them with `volumes` and `volumeMounts`.
   fileRoots: []
   # Where connectors may connect, such as `db:5432` or `*.example.com`. If empty, everywhere but to link-local addresses.

@@ -11,7 +11,7 @@ app.kubernetes.io/version: {{ .Chart.AppVersion }}
 
 {{- /* What the worker and its init container have in common. Values that an upgrade reuses may lack any key of `worker`. */ -}}
 {{- define "flotilla.worker.container" -}}
-image: {{ .Values.worker.image | default "flotilla-worker" }}
+image: {{ .Values.worker.image | default (print "flotilla-worker:" .Chart.AppVersion) }}
 imagePullPolicy: {{ .Values.imagePullPolicy }}
 {{- if .Values.worker.resources }}
 resources: {{- toYaml .Values.worker.resources | nindent 2 }}

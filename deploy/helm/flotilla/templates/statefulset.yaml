@@ -47,7 +47,7 @@ spec:
             matchLabels: {{- include "flotilla.selector" . | nindent 14 }}
       containers:
         - name: broker
-          image: {{ .Values.image }}
+          image: {{ .Values.image | default (print "flotilla:" .Chart.AppVersion) }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
           args:
             - start
