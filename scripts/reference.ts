@@ -5,10 +5,8 @@
  * TypeDoc needs the compiler API of a TypeScript before version 7, which cannot share a lock file with ours. npm therefore fetches both on
  * demand.
  */
-import { spawnSync } from 'node:child_process';
-import { root } from './repository.ts';
+import { runOrExit } from './repository.ts';
 
 const PACKAGES = ['typedoc@0.28.20', 'typescript@6.0.3'];
 
-const args = ['exec', '--yes', ...PACKAGES.map((name) => `--package=${name}`), '--', 'typedoc'];
-process.exitCode = spawnSync('npm', args, { cwd: root, stdio: 'inherit', shell: process.platform === 'win32' }).status ?? 1;
+runOrExit(['npm', 'exec', '--yes', ...PACKAGES.map((name) => `--package=${name}`), '--', 'typedoc']);

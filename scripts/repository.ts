@@ -1,3 +1,4 @@
+import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -20,4 +21,13 @@ export function tool(packageName: string, command: string): string[] {
   const bin = typeof manifest.bin === 'string' ? manifest.bin : manifest.bin[command];
   if (bin === undefined) throw new Error(`${packageName} has no command ${command}.`);
   return [process.execPath, join(dirname(manifestPath), bin)];
+}
+
+/** Runs a command with this process's output. If the command fails, this process exits with 1. */
+export function runOrExit([file = '', ...args]: readonly string[], cwd = root): void {
+  // On Windows, npm is a batch file that only a shell can run.
+  const { status, error } = spawnSync(file, args, { cwd, stdio: 'inherit', shell: file === 'npm' && process.platform === 'win32' });
+  if (status === 0) return;
+  console.error(error?.message ?? `This command failed: ${file} ${args.join(' ')}`);
+  process.exit(1);
 }
