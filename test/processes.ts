@@ -5,8 +5,9 @@ import { createServer as createHttpServer, type Server } from 'node:http';
 import { type AddressInfo, createServer, type Server as SocketServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 
-const MAIN = new URL('../src/cli/main.ts', import.meta.url).pathname;
+const MAIN = fileURLToPath(new URL('../src/cli/main.ts', import.meta.url));
 
 export interface Ended {
   readonly code: number | null;
