@@ -6,7 +6,7 @@ import { tierOf } from './tiers.ts';
 /** The dependencies, the tools and the code that runs the steps. */
 export const READ_BY_ALL = ['package.json', 'package-lock.json', '.npmrc', '.ci/', 'scripts/check.ts', 'scripts/checks/'];
 /** Only the quick steps read these, unless another step names them. */
-export const READ_BY_QUICK = ['docs/', 'biome.json', '.editorconfig', 'tsconfig.pure.json', 'tsconfig.console.json'];
+export const READ_BY_QUICK = ['docs/', '.github/', 'biome.json', '.editorconfig', 'tsconfig.pure.json', 'tsconfig.console.json'];
 
 /**
  * The command line loads these only for workers and SQL. If the walk followed those imports, every step that starts a broker would depend

@@ -186,6 +186,12 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-docker', tests: long('test/docker/'), needs: [docker], reads: PLUGINS },
     // CI itself begins with the same installation.
     { name: 'long-install', commands: ['node scripts/install-test.ts'] },
+    {
+      name: 'long-release',
+      commands: ['node scripts/site.ts', 'node scripts/release.ts --no-images'],
+      needs: [helm],
+      reads: ['README.md', 'docs/README.md', 'docs/'],
+    },
     { name: 'long-readme', commands: ['node scripts/readme-test.ts'], needs: [docker], reads: UNIT_TESTS },
     { name: 'long-kubernetes', tests: long('test/kubernetes/'), needs: [helm, kubernetes], reads: [...PLUGINS, 'deploy/'] },
     {
