@@ -54,7 +54,8 @@ function buildChart(version: string): void {
 
 function buildPackages(version: string): void {
   runOrExit([process.execPath, 'scripts/pack.ts']);
-  for (const name of [`flotilla-${version}.tgz`, `flotilla-client-${version}.tgz`]) renameSync(join(root, 'dist', name), join(OUTPUT, name));
+  for (const name of [`flotilla-${version}.tgz`, `flotilla-client-${version}.tgz`])
+    renameSync(join(root, 'dist', name), join(OUTPUT, name));
 }
 
 function buildImages(version: string): void {

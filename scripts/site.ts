@@ -21,7 +21,10 @@ runOrExit(['npm', 'install', '--ignore-scripts', '--no-audit', '--no-fund'], pro
 rmSync(pages, { recursive: true, force: true });
 const files = siteFiles(root);
 for (const [path, content] of files) write(join(pages, path), content);
-write(join(pages, '.vitepress/site.json'), JSON.stringify({ base: values.base, outDir: join(root, 'dist/site'), sidebar: sidebarOf(files) }));
+write(
+  join(pages, '.vitepress/site.json'),
+  JSON.stringify({ base: values.base, outDir: join(root, 'dist/site'), sidebar: sidebarOf(files) }),
+);
 cpSync(join(root, 'scripts/site/config.js'), join(pages, '.vitepress/config.js'));
 cpSync(join(root, 'scripts/site/theme.js'), join(pages, '.vitepress/theme/index.js'));
 cpSync(join(project, 'node_modules/@mermaid-js/tiny/dist/mermaid.tiny.js'), join(pages, 'public/mermaid.js'));

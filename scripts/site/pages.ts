@@ -71,7 +71,11 @@ export function sidebarOf(files: SiteFiles): SidebarItem[] {
   const itemOf = (path: string): SidebarItem => {
     const page = String(files.get(path));
     const items = takeLinks(page, path.replace(/(?:\/index)?\.md$/, '/')).map(itemOf);
-    return { text: /^# (.*)/m.exec(page)?.[1]?.replaceAll('`', '') ?? path, link: `/${path}`, ...(items.length > 0 && { items, collapsed: true }) };
+    return {
+      text: /^# (.*)/m.exec(page)?.[1]?.replaceAll('`', '') ?? path,
+      link: `/${path}`,
+      ...(items.length > 0 && { items, collapsed: true }),
+    };
   };
   const [, ...sections] = String(files.get('docs/index.md')).split(/^## /m);
   const groups = sections.map((section) => ({ text: section.slice(0, section.indexOf('\n')), paths: takeLinks(section, '') }));

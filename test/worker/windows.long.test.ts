@@ -23,7 +23,7 @@ const MOCK_LAUNCHER = `
   Object.defineProperty(process.versions, 'node', { value: '20.0.0' });
   process.on('SIGINT', () => Object.defineProperty(process, 'platform', { value: 'win32' }));`;
 
-test('brokers serve without native checksums, and Ctrl-C stops them and the worker cleanly', { timeout: 120_000 }, async () => {
+test('brokers serve without native checksums, and Ctrl-C stops them and the worker cleanly', async () => {
   using directory = new TemporaryDirectory();
   writeFileSync(directory.join('windows.cjs'), MOCK_WINDOWS);
   writeFileSync(directory.join('launcher.cjs'), MOCK_LAUNCHER);

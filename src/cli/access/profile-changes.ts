@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { mkdir, realpath, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { rename } from '../../platform/disk/rename.ts';
 import type { Document } from 'yaml';
 import type { Secret } from '../../base/secret.ts';
+import { rename } from '../../platform/disk/rename.ts';
 import { yamlDocument } from '../files/yaml.ts';
 import { fileText, type Streams } from '../io.ts';
 import { profilesFile } from './profiles.ts';

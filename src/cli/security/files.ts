@@ -2,8 +2,8 @@
 import { randomBytes } from 'node:crypto';
 import { mkdir, open, rm, stat } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { rename } from '../../platform/disk/rename.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
+import { rename } from '../../platform/disk/rename.ts';
 
 export interface PlannedFile {
   /** Absolute, or relative to the target directory. */

@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
-import { rename } from '../../platform/disk/rename.ts';
 import { quoted } from '../../base/format-value.ts';
 import { ConnectorError } from '../../connect/index.ts';
+import { rename } from '../../platform/disk/rename.ts';
 import { libraryFolder, type ShippedConnector } from './shipped.ts';
 
 export interface InstallOptions {
