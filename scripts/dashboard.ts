@@ -192,7 +192,7 @@ const rows: readonly (readonly [title: string, height: number, panels: readonly 
     [
       {
         title: 'Lag',
-        what: 'Committed records that each group has not processed yet.',
+        what: 'Committed records that each group has not processed yet. A streams application is the group of its name.',
         targets: [['topk(20, sum by (group) (flotilla_group_lag_records))', '{{group}}']],
         width: 16,
       },
@@ -201,6 +201,61 @@ const rows: readonly (readonly [title: string, height: number, panels: readonly 
         what: 'Members of each group.',
         targets: [['topk(20, sum by (group) (flotilla_group_members))', '{{group}}']],
         width: 8,
+      },
+    ],
+  ],
+  [
+    'Queues',
+    8,
+    [
+      {
+        title: 'Jobs',
+        what: 'The jobs of each queue that are waiting, delayed, in work or dead.',
+        targets: [['topk(20, sum by (topic, group, state) (flotilla_queue_records{topic=~"$topic"}))', '{{topic}} {{group}} {{state}}']],
+      },
+      {
+        title: 'Deliveries and outcomes',
+        what: 'Events per second, in all queues.',
+        targets: [[`sum by (event) (rate(flotilla_queue_events_total{${BROKER}}${RATE}))`, '{{event}}']],
+      },
+      {
+        title: 'Schedules',
+        what: 'Ticks per second that were sent, or skipped because they were missed.',
+        targets: [[`sum by (outcome) (rate(flotilla_schedule_ticks_total{${BROKER}}${RATE}))`, '{{outcome}}']],
+      },
+    ],
+  ],
+  [
+    'Workers: connectors and SQL',
+    8,
+    [
+      {
+        title: 'Throughput',
+        what: 'Records per second, by connector and by persistent query.',
+        targets: [
+          [`topk(20, sum by (connector) (rate(flotilla_connect_task_records_total${RATE})))`, '{{connector}}'],
+          [`topk(20, sum by (query) (rate(flotilla_sql_query_records_total${RATE})))`, '{{query}}'],
+        ],
+      },
+      {
+        title: 'Lag of sinks and queries',
+        what: 'Records that each sink and each persistent query has not processed yet.',
+        targets: [
+          ['topk(20, sum by (connector) (flotilla_connect_task_lag_records))', '{{connector}}'],
+          ['topk(20, sum by (query) (flotilla_sql_query_lag_records))', '{{query}}'],
+        ],
+      },
+      {
+        title: 'Lag of sources',
+        what: 'How far each source is behind its system. Not every source reports this.',
+        targets: [['topk(20, max by (connector) (flotilla_connect_task_lag_seconds))', '{{connector}}']],
+        unit: 's',
+      },
+      {
+        title: 'Memory of workers',
+        what: 'Resident memory of each worker.',
+        targets: [['process_resident_memory_bytes{job="flotilla-worker"}', '{{instance}}']],
+        unit: 'bytes',
       },
     ],
   ],

@@ -95,12 +95,30 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: 'Group {{ $labels.group }} is {{ $value | humanize }} records behind, and its lag is growing'
+      - alert: FlotillaQueueFallsBehind
+        # The sum comes first, because a queue's records move between brokers with the leaders of its partitions.
+        expr: >-
+          sum by (topic, group) (flotilla_queue_records{state="waiting"}) > 10000
+          and deriv(sum by (topic, group) (flotilla_queue_records{state="waiting"})[15m:1m]) > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value | humanize }} jobs of {{ $labels.topic }} wait for the group {{ $labels.group }}, and their number is growing'
       - alert: FlotillaTransactionHoldsReaders
         expr: flotilla_oldest_open_transaction_seconds > 300
         for: 1m
         labels: { severity: warning }
         annotations:
           summary: 'An open transaction has blocked read_committed consumers on {{ $labels.instance }} for {{ $value | humanizeDuration }}'
+
+  - name: flotilla-workers
+    rules:
+      - alert: FlotillaWorkerDown
+        expr: up{job="flotilla-worker"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The worker {{ $labels.instance }} is down or unreachable'
 
   # Only the controller reports findings. `max by` keeps an alert the same when another broker takes that role.
   - name: flotilla-findings

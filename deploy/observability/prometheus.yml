@@ -8,7 +8,7 @@ rule_files:
   - alerts.yml
 
 scrape_configs:
-  # The alerts and the dashboard depend on this name.
+  # The alerts and the dashboard depend on both names.
   - job_name: flotilla
     static_configs:
       - targets: [flotilla-1:7180, flotilla-2:7180, flotilla-3:7180]

@@ -7,7 +7,9 @@ import { parse } from 'yaml';
 import { dashboard } from '../../scripts/dashboard.ts';
 import { root } from '../../scripts/repository.ts';
 import { metrics } from '../../src/broker/metrics/metrics.ts';
+import type { Status } from '../../src/connect/cluster/status-log.ts';
 import { processMetrics } from '../../src/http/metrics.ts';
+import { metricsOf } from '../../src/worker/http/metrics.ts';
 
 interface Rule {
   readonly alert: string;
@@ -25,6 +27,17 @@ for (const name of Object.keys(processMetrics)) known.set(name, ['job', 'instanc
 for (const { name, type, labels } of metrics) {
   const parts = type === 'histogram' ? ['_bucket', '_sum', '_count'] : [''];
   for (const part of parts) known.set(name + part, ['job', 'instance', ...labels, ...(part === '_bucket' ? ['le'] : [])]);
+}
+
+/** A worker has no table of metrics, so its names and labels come from a scrape with one task and one query. */
+const workerScrape = metricsOf(new Map([['["task","orders",0]', { state: 'RUNNING', records: 1, lag: 1, lagMs: 1 } as Status]]), {
+  persistent: [{ id: 'TOTALS', state: 'RUNNING', tasks: 1, lag: 1, records: 1, failed: 0, late: 0, lost: 0 }],
+  open: { pull: 0, push: 0, print: 0 },
+  memoryBytes: 0,
+  totals: { statements: 0, queries: 0, refused: 0, rowsReturned: 0, rowsInserted: 0, rowsFailed: 0 },
+});
+for (const [line, name = ''] of workerScrape.matchAll(/^(\w+).*/gm)) {
+  known.set(name, ['job', 'instance', ...(line.match(/\w+(?==")/g) ?? [])]);
 }
 
 /** What is wrong with an expression. */
