@@ -87,6 +87,36 @@ scenario("a typed record goes to a producer's partition as the topic grows, and 
   expect([await schedules.list(), await ticksIn(cluster)]).toEqual([[], []]);
 });
 
+scenario('a deletion succeeds although its first answer is lost', async ({ cluster, schedules, set }) => {
+  const { network } = cluster.world;
+  await set();
+  const arrived = Promise.withResolvers<[string, string]>();
+  network.onMessage = (from, to, method) => {
+    if (!method.endsWith('ChangeSchedule')) return;
+    network.onMessage = undefined;
+    network.block(to, from);
+    arrived.resolve([from, to]);
+  };
+  const deleted = schedules.delete('jobs', 'beat');
+  const hosts = await arrived.promise;
+  await delay(500);
+  network.reset(...hosts);
+  network.heal();
+  await deleted;
+  expect(await schedules.list()).toEqual([]);
+});
+
+scenario("a client's first call about a topic outlasts an outage of all brokers", async ({ cluster, set }) => {
+  const { network, machines } = cluster.world;
+  await set();
+  const { admin } = await cluster.client();
+  const rejoins = machines.map(({ host }) => network.isolate(host));
+  const described = admin.schedules.describe('jobs', 'beat', { timeoutMs: 120_000 });
+  await Promise.race([delay(40_000), described]);
+  for (const rejoin of rejoins) rejoin();
+  expect(await described).toMatchObject({ name: 'beat' });
+});
+
 scenario('after an outage, each schedule follows its setting, and skipped ticks are a finding', async (scene) => {
   const { cluster, admin, set, schedules } = scene;
   const everyMs = 100_000;

@@ -2,10 +2,9 @@
  * The calls of `admin.queues` on single jobs. They ask every partition, because a key or an earlier size of the topic may have placed a
  * job.
  */
-import { create } from '@bufbuild/protobuf';
 import { concurrently } from '../../base/concurrently.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { JobRequestSchema, Jobs, ListDelayedJobsRequestSchema } from '../../gen/flotilla/v1/jobs_pb.ts';
+import { Jobs } from '../../gen/flotilla/v1/jobs_pb.ts';
 import { readBatchHeader, splitBatches } from '../../record/batch.ts';
 import { jobIdText } from '../../record/job-id.ts';
 import type { Record } from '../../record/types.ts';
@@ -106,7 +105,7 @@ export async function describeJob(cluster: Cluster, topic: string, jobId: string
   const id = jobIdBytes(jobId, 'INVALID_REQUEST');
   const read = readCall(cluster.observer, 'queues.job', options, jobReads);
   const found = await inPartitions(cluster, topic, read, async (partition, call) => {
-    const { job } = await callLeader(cluster, Jobs.method.describeJob, create(JobRequestSchema, { topic, partition, jobId: id }), call);
+    const { job } = await callLeader(cluster, Jobs.method.describeJob, { topic, partition, jobId: id }, call);
     return job === undefined ? [] : [{ ...job, partition }];
   });
   const job = newestOf(found);
@@ -134,7 +133,7 @@ export async function rescheduleJob(cluster: Cluster, topic: string, jobId: stri
 export async function delayedJobs(cluster: Cluster, topic: string, groupId: string, options: unknown): Promise<DelayedJob[]> {
   const { fromOffset = 0, limit = 100, ...read } = readCall(cluster.observer, 'queues.delayed', options, delayedReads);
   return inPartitions(cluster, topic, read, async (partition, call) => {
-    const request = create(ListDelayedJobsRequestSchema, { topic, partition, groupId, fromOffset, limit });
+    const request = { topic, partition, groupId, fromOffset, limit };
     const { jobs, chunks } = await callLeader(cluster, Jobs.method.listDelayedJobs, request, call);
     const records = recordsOf(cluster, topic, partition, chunks);
     return jobs.map(({ offset, dueMs, deliveries }) => {
@@ -153,7 +152,7 @@ async function changeJob(
   const id = jobIdBytes(jobId, 'INVALID_REQUEST');
   const read = readCall(cluster.observer, `queues.${verb}`, options, jobReads);
   const found = await inPartitions(cluster, topic, read, async (partition, call) => {
-    const request = create(JobRequestSchema, { topic, partition, jobId: id, dueMs });
+    const request = { topic, partition, jobId: id, dueMs };
     const { timestamp, isChanged } = await callLeader(cluster, Jobs.method[`${verb}Job`], request, call);
     return timestamp === undefined ? [] : [{ timestamp, isChanged }];
   });

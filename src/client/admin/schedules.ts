@@ -1,15 +1,13 @@
 /** Administers schedules. */
-import { create, type DescMethod, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
 import { concurrently } from '../../base/concurrently.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { principalOf } from '../../base/principal-text.ts';
 import { MISSED_TICKS, type MissedTicks } from '../../base/schedules.ts';
-import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { type DescribedSchedule, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
 import type { RecordHeader } from '../../record/types.ts';
-import { METADATA_INDEX_HEADER } from '../../rpc/types.ts';
-import { type CallOptions, callReads, clock, fromWire, withRetries } from '../cluster/calls.ts';
+import { type CallOptions, callReads, clock } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { callLeader } from '../cluster/leader-call.ts';
 import { integer, nonEmptyText, type OptionReaders, oneOf, topicOrName } from '../options/values.ts';
 import { type Data, encoded, type HeadersToSend, type RecordToSend } from '../topics/records.ts';
 import { SchemaIds } from '../topics/schema-ids.ts';
@@ -133,13 +131,14 @@ export class ScheduleAdmin {
       value: value ?? undefined,
       headers: headers.map((header) => ({ key: header.key, value: header.value ?? undefined })),
     };
-    const { schedule } = await this.#call(Schedules.method.setSchedule, { ...named, cron, everyMs, timeZone, missed, record }, left());
+    const request = { ...named, cron, everyMs, timeZone, missed, record };
+    const { schedule } = await callLeader(this.#cluster, Schedules.method.setSchedule, request, left());
     return infoOf(named.topic, schedule);
   }
 
   async describe(topic: string | { readonly name: string }, name: string, options?: CallOptions): Promise<ScheduleDescription> {
     const named = namesOf(topic, name);
-    const { schedules } = await this.#call(Schedules.method.listSchedules, named, this.#read('describe', options));
+    const { schedules } = await callLeader(this.#cluster, Schedules.method.listSchedules, named, this.#read('describe', options));
     const { record } = schedules[0] ?? {};
     const headers = record?.headers.map(({ key, value = null }) => ({ key, value })) ?? [];
     return { ...infoOf(named.topic, schedules[0]), record: record && { key: record.key ?? null, value: record.value ?? null, headers } };
@@ -187,7 +186,9 @@ export class ScheduleAdmin {
 
   /** The records that it has sent stay. */
   async delete(topic: string | { readonly name: string }, name: string, options?: CallOptions): Promise<void> {
-    await this.#call(Schedules.method.changeSchedule, { ...namesOf(topic, name), change: 'delete' }, this.#read('delete', options), true);
+    const request = { ...namesOf(topic, name), change: 'delete' };
+    const call = this.#read('delete', options);
+    await callLeader(this.#cluster, Schedules.method.changeSchedule, request, { ...call, doneCode: 'RESOURCE_NOT_FOUND' });
   }
 
   #read(method: string, options: unknown): CallOptions {
@@ -195,13 +196,14 @@ export class ScheduleAdmin {
   }
 
   async #change(fields: { topic: string; name: string; change: string; owner?: string }, call: CallOptions): Promise<ScheduleInfo> {
-    return infoOf(fields.topic, (await this.#call(Schedules.method.changeSchedule, fields, call)).schedule);
+    return infoOf(fields.topic, (await callLeader(this.#cluster, Schedules.method.changeSchedule, fields, call)).schedule);
   }
 
   async #listOf(topic: string, left: () => CallOptions): Promise<ScheduleInfo[]> {
     const all: ScheduleInfo[] = [];
     for (;;) {
-      const { schedules, hasMore } = await this.#call(Schedules.method.listSchedules, { topic, after: all.at(-1)?.name ?? '' }, left());
+      const after = all.at(-1)?.name ?? '';
+      const { schedules, hasMore } = await callLeader(this.#cluster, Schedules.method.listSchedules, { topic, after }, left());
       all.push(...schedules.map((schedule) => infoOf(topic, schedule)));
       if (!hasMore) return all;
     }
@@ -218,47 +220,11 @@ export class ScheduleAdmin {
     ids.stamp(topic, record);
     return record;
   }
-
-  /** Calls the leader of the topic's partition 0. With `deletes`, a repeated call may find its work done. */
-  async #call<M extends DescMethod>(
-    method: M,
-    fields: MessageInitShape<M['input']> & { readonly topic: string },
-    call: CallOptions,
-    deletes = false,
-  ): Promise<MessageShape<M['output']>> {
-    const { metadata, channels } = this.#cluster;
-    const { topic } = fields;
-    const request = create<M['input']>(method.input, fields);
-    let attempts = 0;
-    let mayBeDone = false;
-    const outcome = await withRetries(this.#cluster, call, async (anyAddress, timeoutMs, signal, isInDoubt) => {
-      if (attempts++ > 0) await abortable(metadata.refresh(), signal);
-      const known = await metadata.topic(topic, signal).catch(unknownTopic);
-      if (known instanceof FlotillaError) return known;
-      const address = metadata.leader(topic, 0)?.address ?? anyAddress;
-      const headers = { [METADATA_INDEX_HEADER]: String(metadata.changedAt) };
-      const response = await channels.get(address).unary(method, request, { timeoutMs, signal, headers });
-      const { error } = response as { readonly error?: WireError };
-      if (error === undefined) return response;
-      const failure = fromWire(error);
-      if (deletes && failure.code === 'RESOURCE_NOT_FOUND' && (mayBeDone || isInDoubt)) return response;
-      mayBeDone ||= failure.code === 'NOT_LEADER_OR_FOLLOWER';
-      throw failure;
-    });
-    if (outcome instanceof FlotillaError) throw outcome;
-    return outcome;
-  }
-}
-
-/** The error is returned, because a thrown one would be retried until the timeout. */
-function unknownTopic(error: unknown): FlotillaError {
-  if (error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return error;
-  throw error;
 }
 
 function noneIfDeleted(error: unknown): never[] {
-  unknownTopic(error);
-  return [];
+  if (error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return [];
+  throw error;
 }
 
 function namesOf(topic: unknown, name: unknown): { topic: string; name: string } {
