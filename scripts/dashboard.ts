@@ -437,8 +437,17 @@ function heatmap({ unit = 's' }: Panel) {
 
 function variable(name: string, label: string, query: string) {
   return {
-    ...{ name, label, type: 'query', datasource: SOURCE, query: { query, refId: name }, refresh: 2, sort: 1 },
-    ...{ includeAll: true, multi: true, allValue: '.*', current: { text: 'All', value: '$__all' } },
+    name,
+    label,
+    type: 'query',
+    datasource: SOURCE,
+    query: { query, refId: name },
+    refresh: 2,
+    sort: 1,
+    includeAll: true,
+    multi: true,
+    allValue: '.*',
+    current: { text: 'All', value: '$__all' },
   };
 }
 
@@ -453,10 +462,17 @@ export function dashboard(): string {
     for (const panel of row) {
       const { title, what, targets, width = WIDTH / row.length, steps, heatmap: isHeatmap = false } = panel;
       panels.push({
-        ...{ id: panels.length + 1, title, description: what, datasource: SOURCE, gridPos: { x, y, w: width, h: height } },
+        id: panels.length + 1,
+        title,
+        description: what,
+        datasource: SOURCE,
+        gridPos: { x, y, w: width, h: height },
         ...(steps !== undefined ? number(panel) : isHeatmap ? heatmap(panel) : lines(panel)),
         targets: targets.map(([expr, legendFormat], at) => ({
-          ...{ refId: String.fromCharCode(65 + at), datasource: SOURCE, expr, legendFormat },
+          refId: String.fromCharCode(65 + at),
+          datasource: SOURCE,
+          expr,
+          legendFormat,
           ...(isHeatmap && { format: 'heatmap' }),
         })),
       });
@@ -465,8 +481,15 @@ export function dashboard(): string {
     y += height;
   }
   const all = {
-    ...{ uid: 'flotilla', title: 'Flotilla', tags: ['flotilla'], schemaVersion: 39, editable: true, graphTooltip: 1 },
-    ...{ refresh: '15s', time: { from: 'now-1h', to: 'now' }, timezone: 'browser' },
+    uid: 'flotilla',
+    title: 'Flotilla',
+    tags: ['flotilla'],
+    schemaVersion: 39,
+    editable: true,
+    graphTooltip: 1,
+    refresh: '15s',
+    time: { from: 'now-1h', to: 'now' },
+    timezone: 'browser',
     templating: {
       list: [
         { name: 'datasource', label: 'Prometheus', type: 'datasource', query: 'prometheus' },

@@ -113,7 +113,13 @@ function writeManual(directory: string): void {
 
 function manifestOfWhole({ name, version, description, license, dependencies }: Manifest): unknown {
   return {
-    ...{ name, version, description, license, type: 'module', engines: { node: '>=22' }, bin: { flotilla: 'bin/flotilla.js' } },
+    name,
+    version,
+    description,
+    license,
+    type: 'module',
+    engines: { node: '>=22' },
+    bin: { flotilla: 'bin/flotilla.js' },
     exports: {
       '.': entry('client/index'),
       './client': entry('client/index'),

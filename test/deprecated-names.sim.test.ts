@@ -126,8 +126,10 @@ test('newcomers, step and state stand beside addingReplicas and status', async (
   vi.spyOn(admin, 'listReassignments').mockResolvedValue([{ topic: 'orders', topicId, partition: 0, replicas: [1], target: [4] }]);
   expect(await reassignmentProgress(admin, {})).toMatchObject([
     {
-      ...{ status: 'no-leader', addingReplicas: [{ brokerId: 4, status: 'no-leader' }] },
-      ...{ step: 'waits for a leader', newcomers: [{ brokerId: 4, state: 'waits for a leader' }] },
+      status: 'no-leader',
+      addingReplicas: [{ brokerId: 4, status: 'no-leader' }],
+      step: 'waits for a leader',
+      newcomers: [{ brokerId: 4, state: 'waits for a leader' }],
     },
   ]);
 });

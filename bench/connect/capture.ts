@@ -32,11 +32,18 @@ export class Capture {
     await database.query(TABLE);
     await worker.side.observer.request('create', capture.#topic);
     await worker.create(capture.#name, {
-      ...{ 'connector.class': 'io.debezium.connector.postgresql.PostgresConnector', 'plugin.name': 'pgoutput' },
-      ...{ 'database.hostname': server.host, 'database.port': String(server.port), 'database.dbname': 'postgres' },
-      ...{ 'database.user': server.user, 'database.password': server.password },
-      ...{ 'topic.prefix': capture.#name, 'snapshot.mode': 'no_data', ...converters },
-      ...{ ...worker.side.sourceTuning, ...worker.side.captureTuning },
+      'connector.class': 'io.debezium.connector.postgresql.PostgresConnector',
+      'plugin.name': 'pgoutput',
+      'database.hostname': server.host,
+      'database.port': String(server.port),
+      'database.dbname': 'postgres',
+      'database.user': server.user,
+      'database.password': server.password,
+      'topic.prefix': capture.#name,
+      'snapshot.mode': 'no_data',
+      ...converters,
+      ...worker.side.sourceTuning,
+      ...worker.side.captureTuning,
     });
     await worker.until('the stream of changes', async () => (await capture.#sender()) !== undefined, 100);
     await capture.insert(1);

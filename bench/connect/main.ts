@@ -65,7 +65,10 @@ await runBenchmark(main);
 async function main(): Promise<void> {
   const plan: Plan = {
     scenarios: chosen(values.only, SCENARIOS),
-    ...{ rounds: size('rounds'), lines: size('lines'), changes: size('changes'), seconds: size('seconds') },
+    rounds: size('rounds'),
+    lines: size('lines'),
+    changes: size('changes'),
+    seconds: size('seconds'),
     maxWarmUpSeconds: size('warm-up', 0),
     converters: converters(values.converter),
   };

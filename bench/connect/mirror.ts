@@ -90,13 +90,21 @@ async function fill(bootstrap: string, records: number): Promise<void> {
 
 function configOf({ name, bootstrap, sourceTuning }: Side, source: string): Record<string, string> {
   const shared = {
-    ...{ 'connector.class': 'org.apache.kafka.connect.mirror.MirrorSourceConnector', topics: TOPIC, 'replication.factor': '3' },
-    ...{ 'source.cluster.bootstrap.servers': source, 'sync.topic.acls.enabled': 'false' },
+    'connector.class': 'org.apache.kafka.connect.mirror.MirrorSourceConnector',
+    topics: TOPIC,
+    'replication.factor': '3',
+    'source.cluster.bootstrap.servers': source,
+    'sync.topic.acls.enabled': 'false',
   };
   if (name === 'Flotilla') return { ...shared, ...sourceTuning };
   return {
-    ...{ ...shared, 'key.converter': BYTES, 'value.converter': BYTES, 'target.cluster.bootstrap.servers': bootstrap },
-    ...{ 'offset-syncs.topic.replication.factor': '1', 'source.consumer.max.poll.records': '5000', 'offset.lag.max': '10000' },
+    ...shared,
+    'key.converter': BYTES,
+    'value.converter': BYTES,
+    'target.cluster.bootstrap.servers': bootstrap,
+    'offset-syncs.topic.replication.factor': '1',
+    'source.consumer.max.poll.records': '5000',
+    'offset.lag.max': '10000',
   };
 }
 

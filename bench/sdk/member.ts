@@ -8,7 +8,8 @@ const [bootstrap = '', topic = '', group = '', sessionMs] = process.argv.slice(2
 process.on('disconnect', () => process.exit(1));
 await using client = await connect({ bootstrap });
 const subscription = client.subscribe(topic, {
-  ...{ group, sessionTimeoutMs: Number(sessionMs) },
+  group,
+  sessionTimeoutMs: Number(sessionMs),
   onRebalance: ({ kind }) => void process.send?.(kind),
 });
 for await (const _ of subscription);

@@ -18,15 +18,29 @@ const { values: options } = parseArgs({
 const COUNT = 1_000;
 
 const fields = {
-  ...{ id: 'long', customer: 'string', email: 'string', status: { type: 'enum', name: 'Status', symbols: ['NEW', 'PAID', 'SENT'] } },
-  ...{ quantity: 'int', total: 'double', isGift: 'boolean', createdAt: { type: 'long', logicalType: 'timestamp-millis' } },
-  ...{ note: ['null', 'string'], tags: { type: 'array', items: 'string' } },
+  id: 'long',
+  customer: 'string',
+  email: 'string',
+  status: { type: 'enum', name: 'Status', symbols: ['NEW', 'PAID', 'SENT'] },
+  quantity: 'int',
+  total: 'double',
+  isGift: 'boolean',
+  createdAt: { type: 'long', logicalType: 'timestamp-millis' },
+  note: ['null', 'string'],
+  tags: { type: 'array', items: 'string' },
 };
 const schema = { type: 'record', name: 'Order', fields: Object.entries(fields).map(([name, type]) => ({ name, type })) };
 const orders = Array.from({ length: COUNT }, (_, n) => ({
-  ...{ id: 4_000_000_000 + n, customer: `customer-${n * 7919}`, email: `user${n}@example.com`, status: n % 3 === 0 ? 'NEW' : 'PAID' },
-  ...{ quantity: n % 9, total: (n * 137) / 100, isGift: n % 5 === 0, createdAt: 1_769_860_800_000 + n * 1_000 },
-  ...{ note: n % 2 === 0 ? null : 'Leave it at the door', tags: ['web', `campaign-${n % 20}`] },
+  id: 4_000_000_000 + n,
+  customer: `customer-${n * 7919}`,
+  email: `user${n}@example.com`,
+  status: n % 3 === 0 ? 'NEW' : 'PAID',
+  quantity: n % 9,
+  total: (n * 137) / 100,
+  isGift: n % 5 === 0,
+  createdAt: 1_769_860_800_000 + n * 1_000,
+  note: n % 2 === 0 ? null : 'Leave it at the door',
+  tags: ['web', `campaign-${n % 20}`],
 })).map((order) => JSON.parse(JSON.stringify(order)) as typeof order);
 
 const own = ownSchema(schema);

@@ -137,8 +137,14 @@ async function ratesOf(pid: number, older: readonly string[]): Promise<Rates> {
 async function runByHand(load: Load, name: string): Promise<Rates> {
   const pathOf = (folder: string) => join(import.meta.dirname, `../../src/${folder}/index.ts`);
   const options: InstanceOptions = {
-    ...{ modules: [pathOf('client'), pathOf('streams')], bootstrap: cluster.bootstrap, directory: directory.join('instance') },
-    ...{ load, name, input: 'orders', records: -1, memory: `${DEFAULT_LIMITS.persistentMemoryBytes >> 20}MiB` },
+    modules: [pathOf('client'), pathOf('streams')],
+    bootstrap: cluster.bootstrap,
+    directory: directory.join('instance'),
+    load,
+    name,
+    input: 'orders',
+    records: -1,
+    memory: `${DEFAULT_LIMITS.persistentMemoryBytes >> 20}MiB`,
   };
   const older = await groups();
   const child = fork(join(import.meta.dirname, '../streams/instance.ts'), [JSON.stringify(options)], {

@@ -43,8 +43,11 @@ export class PubSub {
     const credentials = url.protocol === 'https:' ? grpc.credentials.createSsl() : grpc.credentials.createInsecure();
     this.#client = new grpc.Client(address, credentials, {
       // The socket goes to an address, but the certificate must be for the name.
-      ...{ 'grpc.ssl_target_name_override': url.hostname, 'grpc.default_authority': url.host },
-      ...{ 'grpc.enable_http_proxy': 0, 'grpc.use_local_subchannel_pool': 1, 'grpc.max_receive_message_length': 128 << 20 },
+      'grpc.ssl_target_name_override': url.hostname,
+      'grpc.default_authority': url.host,
+      'grpc.enable_http_proxy': 0,
+      'grpc.use_local_subchannel_pool': 1,
+      'grpc.max_receive_message_length': 128 << 20,
     });
     this.#metadata = new grpc.Metadata();
     const headers = { accesstoken: login.token, instanceurl: login.instanceUrl, tenantid: login.orgId };

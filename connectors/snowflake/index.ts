@@ -9,7 +9,9 @@ const SCHEMATIZATION = 'snowflake.enable.schematization';
 
 function sinkWith(name: string, javaClass: string, doc: string, hasColumns: boolean) {
   return defineSink<typeof SETTINGS, Writer>({
-    ...{ name, classes: [`com.snowflake.kafka.connector.${javaClass}`], doc: `${doc} ${TESTED}` },
+    name,
+    classes: [`com.snowflake.kafka.connector.${javaClass}`],
+    doc: `${doc} ${TESTED}`,
     config: { ...SETTINGS, [SCHEMATIZATION]: { ...SETTINGS[SCHEMATIZATION], default: hasColumns } } as typeof SETTINGS,
     guarantee: 'exactly-once',
     check: configProblems,

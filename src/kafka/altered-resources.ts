@@ -38,7 +38,8 @@ export async function alteredResources<Asked extends RequestedResource, Change>(
   });
   const outcomes = (await change(changes)).values();
   return requested.map(({ resourceType, resourceName }, at) => ({
-    ...{ resourceType, resourceName },
+    resourceType,
+    resourceName,
     ...outcomeOf(refusals[at] ?? outcomes.next().value?.error),
   }));
 }

@@ -187,7 +187,12 @@ export class BrokerStorage implements Storage {
     const { path, environment, crc32, log, settings = {}, access = { disk: options.disk, path, crc32 } } = options;
     const { manyLogs = MANY_LOGS, crowdedLogs = CROWDED_LOGS, heldTailsMemory, sharedTailsBytes: maxBytes = MAX_SHARED_BYTES } = settings;
     const tails = new SharedTails({
-      ...{ disk: this.#segmentDisk, path, environment, crc32, log, maxBytes },
+      disk: this.#segmentDisk,
+      path,
+      environment,
+      crc32,
+      log,
+      maxBytes,
       raiseFormat: () => markSharedTails(access),
       flush: async (group) => opened.logs.get(group)?.flush(),
       settled: () => opened.wal.append([]),

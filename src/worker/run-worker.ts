@@ -45,7 +45,9 @@ export async function runWorker(run: WorkerRun): Promise<void> {
     names: [advertisedHost(config), ...config.keys['flotilla.connect.host.names']],
     origins: config.keys['access.control.allow.origin'],
     connectAs: (login, calling) => connect({ ...accessAs(access, login), logger: log, signal: calling }),
-    ...{ started: () => started, logLevel, log },
+    started: () => started,
+    logLevel,
+    log,
   });
   const url = advertisedUrl(config, listener.port);
   log.info('worker.listening', { host, port: listener.port, url });

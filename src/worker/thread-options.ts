@@ -47,9 +47,16 @@ export function threadOptions(parts: WorkerParts): ThreadOptions & { readonly sc
   const provide = providerOf({ ...parts, files, hasAwsIdentity, allowedVariables: keys['flotilla.connect.allowed.variables'] });
   const logLevel = new Uint8Array(new SharedArrayBuffer(1)).fill(LOG_LEVELS.indexOf(keys['flotilla.log.level']));
   const options: ThreadOptions = {
-    ...{ entry, log, memoryLimitMb: keys['flotilla.connect.memory.limit.mb'], stallTimeoutMs: keys['flotilla.connect.stall.timeout.ms'] },
+    entry,
+    log,
+    memoryLimitMb: keys['flotilla.connect.memory.limit.mb'],
+    stallTimeoutMs: keys['flotilla.connect.stall.timeout.ms'],
     settings: {
-      ...{ cluster, places, defaults, logLevel, sessionTimeoutMs: keys['session.timeout.ms'] },
+      cluster,
+      places,
+      defaults,
+      logLevel,
+      sessionTimeoutMs: keys['session.timeout.ms'],
       login: sasl && { username: 'username' in sasl ? sasl.username : undefined, allowPlaintext: sasl.allowPlaintext },
       limits: { files, hosts: keys['flotilla.connect.allowed.hosts'], scratch: stateDirectory(keys['flotilla.sql.state.dir']) },
     },

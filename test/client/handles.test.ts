@@ -22,7 +22,8 @@ const failure = (promise: Promise<unknown>): Promise<FlotillaError> =>
 let brokers: ScriptedBrokers;
 beforeEach(() => {
   const topics = ['t', 'u'].map((name) => ({
-    ...{ name, topicId: new Uint8Array(16).fill(name.charCodeAt(0)) },
+    name,
+    topicId: new Uint8Array(16).fill(name.charCodeAt(0)),
     partitions: [0, 1].map((partition) => ({ partition, leader: 1, leaderEpoch: 1, replicas: [1] })),
   }));
   brokers = new ScriptedBrokers(2, { topics });

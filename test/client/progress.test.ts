@@ -78,7 +78,9 @@ describe('a producer', () => {
     const connect: Connect = (address) => {
       const channel = real(address);
       return {
-        ...{ address, unary: channel.unary.bind(channel), close: () => channel.close() },
+        address,
+        unary: channel.unary.bind(channel),
+        close: () => channel.close(),
         stream: (method, receiver, options) => {
           if (refusals-- <= 0) return channel.stream(method, receiver, options);
           receiver.closed(new FlotillaError('NETWORK_EXCEPTION', `${address} refused the connection`));

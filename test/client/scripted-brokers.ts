@@ -118,7 +118,11 @@ export class ScriptedBrokers {
         receiver: StreamReceiver<MessageShape<M['output']>>,
       ): RpcStream<MessageShape<M['input']>> => {
         const stream: OpenStream<M> = {
-          ...{ broker, method, sent: [], isOver: false, takes: true },
+          broker,
+          method,
+          sent: [],
+          isOver: false,
+          takes: true,
           say: (message) => receiver.message(create(method.output, message as never) as MessageShape<M['output']>),
           drained: () => receiver.drained(),
           breakOff(error) {

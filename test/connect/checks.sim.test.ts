@@ -7,7 +7,10 @@ import { describe, expect, it } from 'vitest';
 async function runSource(resume: (stored: number) => number) {
   const rows: number[] = [];
   const source = defineSource({
-    ...{ name: 'rows', doc: 'Reads a mock.', guarantee: 'exactly-once', config: {} },
+    name: 'rows',
+    doc: 'Reads a mock.',
+    guarantee: 'exactly-once',
+    config: {},
     async *read({ offset, sleep }) {
       for (let position = resume(Number(offset({})?.['position'] ?? 0)); ; await sleep(10)) {
         const records = rows.slice(position, position + 5).map((value) => ({ topic: 'rows', value }));
@@ -25,7 +28,10 @@ async function runSink(write: (rows: number[], id: number, reject: () => void) =
   const rows: number[] = [];
   const idOf = ({ value }: SinkRecord) => (value as { id: number }).id;
   const sink = defineSink({
-    ...{ name: 'rows', doc: 'Fills a mock.', guarantee: 'exactly-once', config: {} },
+    name: 'rows',
+    doc: 'Fills a mock.',
+    guarantee: 'exactly-once',
+    config: {},
     write: (records, { reject }) => {
       for (const record of records) write(rows, idOf(record), () => reject(record, new Error('It has no id.')));
     },

@@ -7,7 +7,10 @@ test('the records of a sink with `flush` come again until a flush succeeds, and 
   const [durable, sizes]: [unknown[], number[]] = [[], []];
   let flushes = 0;
   const mockSink = defineSink({
-    ...{ name: 'mock-collector', doc: 'Collects records.', config: {}, batchSize: () => 3 },
+    name: 'mock-collector',
+    doc: 'Collects records.',
+    config: {},
+    batchSize: () => 3,
     open: (): unknown[] => [],
     write(records, { reject }, collected) {
       sizes.push(records.length);

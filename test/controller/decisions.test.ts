@@ -157,8 +157,15 @@ test('a partition recovered from one replica regains its former number of replic
   const survivor = partition().replicas.find(({ brokerId }) => brokerId === 1)!;
   await node.alive(5_000, 1);
   await node.operate({
-    ...{ type: 'recoverPartition', topic: 't', partition: 0, generation: 0, replicaId: survivor.replicaId },
-    ...{ endOffset: 5, lastTerm: 1, term: 1, force: false },
+    type: 'recoverPartition',
+    topic: 't',
+    partition: 0,
+    generation: 0,
+    replicaId: survivor.replicaId,
+    endOffset: 5,
+    lastTerm: 1,
+    term: 1,
+    force: false,
   });
   expect(partition().recoveries).toMatchObject([{ brokerId: 1, atMs: 5_000 }]);
   await node.alive(3_000, 1);

@@ -207,7 +207,13 @@ describe('MetadataFollower', () => {
 
   describe('after the quorum was recovered from one survivor with 3 entries', () => {
     const recovery: QuorumRecovery = {
-      ...{ generation: 1, brokerId: 1 as BrokerId, lastIndex: 3, lastTerm: 1, atMs: 0, fromReplicaId: 9, toReplicaId: 10 },
+      generation: 1,
+      brokerId: 1 as BrokerId,
+      lastIndex: 3,
+      lastTerm: 1,
+      atMs: 0,
+      fromReplicaId: 9,
+      toReplicaId: 10,
     };
     /** Sets up a follower with `had` entries and a voter with `has`. `knows` says whether the follower knows of the recovery. */
     const both = async (had: number, knows: boolean, has: number, isVoterNew = true) => {

@@ -410,7 +410,10 @@ describe('manual replica placement', () => {
 test('a change of settings is refused if it is based on outdated values', () => {
   const image = operate(new Quorum().image, { type: 'alterBrokerConfigs', brokerId: undefined, set: { a: '1' }, remove: [] });
   const change = (before: Readonly<Record<string, string>>): Operation => ({
-    ...{ type: 'alterBrokerConfigs', brokerId: undefined, set: { a: '2' }, remove: [] },
+    type: 'alterBrokerConfigs',
+    brokerId: undefined,
+    set: { a: '2' },
+    remove: [],
     before,
   });
   expect([{}, { a: '2' }, { a: '1', b: '1' }, { b: '1' }].map((before) => refusal(() => operate(image, change(before))))).toEqual(

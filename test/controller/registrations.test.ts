@@ -16,8 +16,13 @@ import { Quorum, refusalOf } from './quorum.ts';
 const two = 2 as BrokerId;
 /** A registration of broker 2 with its existing directory. */
 const process2: RegisterBroker = {
-  ...{ brokerId: two, directoryId: uuid<DirectoryId>(0xd2), incarnation: 2, rack: 'r' },
-  ...{ listeners: new Map([['external', 'new:1']]), peerAddress: 'new:2', roles: ALL_ROLES },
+  brokerId: two,
+  directoryId: uuid<DirectoryId>(0xd2),
+  incarnation: 2,
+  rack: 'r',
+  listeners: new Map([['external', 'new:1']]),
+  peerAddress: 'new:2',
+  roles: ALL_ROLES,
 };
 const at = 'host2:9192';
 

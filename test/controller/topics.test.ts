@@ -178,7 +178,10 @@ describe('changing settings', () => {
 
 describe('a leader report', () => {
   const report = (leader: number, leaderEpoch: number, more: { topicId?: TopicId; partition?: number } = {}) => ({
-    ...{ topicId, partition: 0, leader: leader as BrokerId, leaderEpoch },
+    topicId,
+    partition: 0,
+    leader: leader as BrokerId,
+    leaderEpoch,
     ...more,
   });
 

@@ -107,7 +107,12 @@ const beatsOfV2 = [
   { type: 'heartbeatResponse', ...envelope, readContext: 0, awake: true, check },
 ] as readonly Message[];
 export const heartbeatOfV2 = {
-  ...{ incarnation: 6, seq: 99, diskFresh: true, loopFresh: true, hasRoom: true, wake: true },
+  incarnation: 6,
+  seq: 99,
+  diskFresh: true,
+  loopFresh: true,
+  hasRoom: true,
+  wake: true,
   quiesced: { count: 700, hash: 0x89abcdef },
   messages: beatsOfV2.map((message) => ({ group, message })),
 };
@@ -242,14 +247,12 @@ export const classicRecords: readonly GroupRecord[] = [
     type: 'classicMember',
     groupId: 'classic',
     member: {
-      ...{
-        memberId: 'client-1',
-        instanceId: 'ünïcödé',
-        clientId: 'client',
-        host: '10.0.0.1',
-        rebalanceTimeoutMs: 300_000,
-        sessionTimeoutMs: 45_000,
-      },
+      memberId: 'client-1',
+      instanceId: 'ünïcödé',
+      clientId: 'client',
+      host: '10.0.0.1',
+      rebalanceTimeoutMs: 300_000,
+      sessionTimeoutMs: 45_000,
       protocols: [
         { name: 'sessioned', metadata: text('what it says') },
         { name: 'eager', metadata: text('') },
@@ -260,7 +263,10 @@ export const classicRecords: readonly GroupRecord[] = [
 ];
 export const groupsOfBothKinds = groupsMachine.apply(groups, 10, classicRecords).state;
 const pendingOffsets = (producerId: number, offset: number): GroupRecord => ({
-  ...{ type: 'pendingOffsets', transaction: { producerId, epoch: 300, serial: 70_000 }, groupId, committedAtMs: 1_700_000_000_001 },
+  type: 'pendingOffsets',
+  transaction: { producerId, epoch: 300, serial: 70_000 },
+  groupId,
+  committedAtMs: 1_700_000_000_001,
   offsets: new Map([[orders0, { ...committedOffset, offset, acknowledged: [{ first: offset + 2, last: offset + 3 }] }]]),
 });
 /** Records for offsets in transactions. They need feature level 6. */

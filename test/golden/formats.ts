@@ -162,8 +162,11 @@ const parityText = (of: MetadataImage) => ({
 
 const groupsText = ({ groups: all, transactions, markers }: GroupsImage) => ({
   groups: [...all.values()].map(({ members, classic, offsets, pending, ...group }) => ({
-    ...{ ...group, members: [...members], classic: classic && { ...classic, members: [...classic.members] } },
-    ...{ offsets: [...offsets], pending: [...pending] },
+    ...group,
+    members: [...members],
+    classic: classic && { ...classic, members: [...classic.members] },
+    offsets: [...offsets],
+    pending: [...pending],
   })),
   transactions: [...transactions],
   markers: [...markers],

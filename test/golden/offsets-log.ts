@@ -24,7 +24,9 @@ const records: readonly GroupRecord[] = [
   { type: 'classicMember', groupId, member },
   groupRecord(newGroup(groupId), { epoch: 1, assignmentEpoch: 1, assignor: 'range' }),
   {
-    ...{ type: 'offsets', groupId, committedAtMs: 1_800_000_000_500 },
+    type: 'offsets',
+    groupId,
+    committedAtMs: 1_800_000_000_500,
     offsets: new Map([
       [kept, { ...offset, retentionMs: 86_400_000 }],
       [deleted, offset],

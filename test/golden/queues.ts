@@ -65,8 +65,15 @@ for (const change of [...changes, ...explaining]) explained.apply(change);
 const queuesText = (all: PartitionQueues | undefined) => ({
   holds: all?.holds,
   groups: Array.from(all?.groups ?? [], ([id, { nextOffset, partitionCount, lost, open, dead, locks, uncopied, lines }]) => ({
-    ...{ id, nextOffset, partitionCount, lost, locks, uncopied },
-    ...{ open: [...open.rows()], dead: [...dead.rows()], lines: [...lines.entries()] },
+    id,
+    nextOffset,
+    partitionCount,
+    lost,
+    locks,
+    uncopied,
+    open: [...open.rows()],
+    dead: [...dead.rows()],
+    lines: [...lines.entries()],
   })),
 });
 

@@ -17,8 +17,14 @@ const records: readonly TransactionRecord[] = [
   ...(['empty', 'ongoing', 'committing', 'aborting', 'committed', 'aborted'] as const).map((state, at) => ({
     type: 'status' as const,
     status: {
-      ...{ transactionalId: `zahlung-ä-${state}`, producerId: 5_000_000_000 + at, epoch: 300, timeoutMs: 60_000, state, serial: 70_000 },
-      ...{ startedAtMs: 1_800_000_000_000, updatedAtMs: 1_800_000_000_500 },
+      transactionalId: `zahlung-ä-${state}`,
+      producerId: 5_000_000_000 + at,
+      epoch: 300,
+      timeoutMs: 60_000,
+      state,
+      serial: 70_000,
+      startedAtMs: 1_800_000_000_000,
+      updatedAtMs: 1_800_000_000_500,
       previous: at < 2 ? undefined : { producerId: 4_000, epoch: 32_766 },
     },
   })),

@@ -64,7 +64,11 @@ export class ClassicConsumer {
   constructor(world: SimWorld, options: ClassicConsumerOptions) {
     this.#world = world;
     this.#options = {
-      ...{ isCooperative: false, instanceId: '', sessionTimeoutMs: 8_000, rebalanceTimeoutMs: 20_000, lettingGoMs: 0 },
+      isCooperative: false,
+      instanceId: '',
+      sessionTimeoutMs: 8_000,
+      rebalanceTimeoutMs: 20_000,
+      lettingGoMs: 0,
       ...options,
     };
     this.memberId = options.name;

@@ -24,8 +24,10 @@ afterAll(() => world[Symbol.asyncDispose]());
 
 const metadata = Uint8Array.of(1, 2, 3);
 const terms = {
-  ...{ sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 20_000 },
-  ...{ protocolType: 'connect', protocols: [{ name: 'sessioned', metadata }] },
+  sessionTimeoutMs: 10_000,
+  rebalanceTimeoutMs: 20_000,
+  protocolType: 'connect',
+  protocols: [{ name: 'sessioned', metadata }],
 };
 
 /** Joins as a client does, with the member id that the coordinator returns. */
@@ -130,7 +132,8 @@ describe('members of the classic protocol', () => {
       groupId,
       generationId,
       memberId,
-      ...{ protocolType: 'connect', protocolName: 'sessioned' },
+      protocolType: 'connect',
+      protocolName: 'sessioned',
       assignments: [],
     });
     const partitions = [{ partitionIndex: 0, committedOffset: 5, committedMetadata: null }];
@@ -167,14 +170,19 @@ describe('group administration', () => {
       groupId,
       generationId,
       memberId,
-      ...{ protocolType: 'connect', protocolName: 'sessioned' },
+      protocolType: 'connect',
+      protocolName: 'sessioned',
       assignments,
     });
     for (let version = 0; version <= 6; version++) {
       const { groups } = await caller.ask(describeGroups, version, { groups: [groupId], includeAuthorizedOperations: version >= 3 });
       expect(groups).toMatchObject([
         {
-          ...{ errorCode: 0, groupId, groupState: 'Stable', protocolType: 'connect', protocolData: 'sessioned' },
+          errorCode: 0,
+          groupId,
+          groupState: 'Stable',
+          protocolType: 'connect',
+          protocolData: 'sessioned',
           members: [{ memberId, clientId: 'test', clientHost: '/10.0.0.1' }],
           authorizedOperations: version < 3 ? -2_147_483_648 : expect.toSatisfy((bits: number) => bits > 0),
         },

@@ -30,7 +30,11 @@ test('a batch whose response is lost is resent and written once, and a consumer 
   const { brokerId } = client.leaderOf('orders', 0) as Leader;
   const read: string[] = [];
   const reader = new SessionReader(client, {
-    ...{ version: 12, rack: rackOf((brokerId % cluster.machines.length) + 1), maxWaitMs: 100, minBytes: 1, failed },
+    version: 12,
+    rack: rackOf((brokerId % cluster.machines.length) + 1),
+    maxWaitMs: 100,
+    minBytes: 1,
+    failed,
     records: (_topic, _partition, records) => void read.push(...records.map(({ value }) => String(value && Buffer.from(value)))),
   });
   reader.seek('orders', 0, 0);

@@ -152,7 +152,9 @@ export class ClusterClient {
     if (known?.isOpen === true) return known;
     const { requestTimeoutMs = REQUEST_TIMEOUT_MS, failed = () => {} } = this.#options;
     const connection = new NetworkConnection(address, {
-      ...{ cluster: this.#cluster, environment: this.environment, requestTimeoutMs },
+      cluster: this.#cluster,
+      environment: this.environment,
+      requestTimeoutMs,
       sasl: saslOf(this.#cluster, 'kafka'),
       failed: (error) => this.#isClosed || failed(error),
     });

@@ -79,8 +79,15 @@ describe('members of the KIP-848 protocol', () => {
       KafkaCaller.open(world, nodeId, 'test', { broker: Object.create(broker, { metadata: { value: metadata } }) }),
     );
     const { assignment } = await stale.ask(consumerGroupHeartbeat, 1, {
-      ...{ groupId: 'billing', memberId: 'a', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: 30_000 },
-      ...{ subscribedTopicNames: ['orders'], serverAssignor: null, topicPartitions: [] },
+      groupId: 'billing',
+      memberId: 'a',
+      memberEpoch: 0,
+      instanceId: null,
+      rackId: null,
+      rebalanceTimeoutMs: 30_000,
+      subscribedTopicNames: ['orders'],
+      serverAssignor: null,
+      topicPartitions: [],
     });
     expect(assignment?.topicPartitions).toEqual([{ topicId, partitions: [0, 1] }]);
   });
@@ -188,8 +195,15 @@ describe('members of the KIP-848 protocol', () => {
 
 describe('ConsumerGroupHeartbeat', () => {
   const joining = {
-    ...{ groupId: 'billing', memberId: 'm', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: 10_000 },
-    ...{ subscribedTopicNames: ['orders'], serverAssignor: null, topicPartitions: [] },
+    groupId: 'billing',
+    memberId: 'm',
+    memberEpoch: 0,
+    instanceId: null,
+    rackId: null,
+    rebalanceTimeoutMs: 10_000,
+    subscribedTopicNames: ['orders'],
+    serverAssignor: null,
+    topicPartitions: [],
   };
   const beating = { ...joining, rebalanceTimeoutMs: -1, subscribedTopicNames: null, topicPartitions: null };
 
@@ -266,7 +280,10 @@ describe('offsets and descriptions', () => {
       });
       expect(groups).toMatchObject([
         {
-          ...{ errorCode: 0, groupId: 'billing', groupState: 'Stable', assignorName: 'uniform' },
+          errorCode: 0,
+          groupId: 'billing',
+          groupState: 'Stable',
+          assignorName: 'uniform',
           members: [{ memberId: 'a', clientId: 'a', subscribedTopicNames: ['orders'], assignment: target, targetAssignment: target }],
         },
         { errorCode: 69 },

@@ -47,8 +47,14 @@ async function listed(groupId: string) {
 }
 
 const beat = {
-  ...{ memberId: 'm', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: 30_000 },
-  ...{ subscribedTopicNames: ['orders'], serverAssignor: null, topicPartitions: [] },
+  memberId: 'm',
+  memberEpoch: 0,
+  instanceId: null,
+  rackId: null,
+  rebalanceTimeoutMs: 30_000,
+  subscribedTopicNames: ['orders'],
+  serverAssignor: null,
+  topicPartitions: [],
 };
 const terms = { sessionTimeoutMs: 10_000, protocolType: 'consumer', protocols: [{ name: 'range', metadata: new Uint8Array() }] };
 

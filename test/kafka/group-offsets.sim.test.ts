@@ -75,7 +75,9 @@ describe('offsets', () => {
   test('move back when a consumer commits an earlier offset', async () => {
     const coordinator = await coordinatorOf(world, 'rewinding');
     const commit = (committedOffset: number) => ({
-      ...{ groupId: 'rewinding', generationIdOrMemberEpoch: -1, memberId: '' },
+      groupId: 'rewinding',
+      generationIdOrMemberEpoch: -1,
+      memberId: '',
       topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: null }] }],
     });
     await coordinator.ask(offsetCommit, 8, commit(7));
@@ -87,7 +89,9 @@ describe('offsets', () => {
   test('below 0 mean no offset, because kafkajs commits -1 and -2 to start at the end or the beginning', async () => {
     const coordinator = await coordinatorOf(world, 'beginning');
     const commit = (committedOffset: number) => ({
-      ...{ groupId: 'beginning', generationIdOrMemberEpoch: -1, memberId: '' },
+      groupId: 'beginning',
+      generationIdOrMemberEpoch: -1,
+      memberId: '',
       topics: [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset, committedMetadata: null }] }],
     });
     const asked = { groupId: 'beginning', topics: [{ name: 'orders', partitionIndexes: [0] }] };

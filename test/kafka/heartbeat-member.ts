@@ -103,7 +103,11 @@ export class HeartbeatMember {
     this.#isWhole = false;
     this.#hasCarriedOut = false;
     return {
-      ...{ groupId, memberId, memberEpoch: this.epoch, instanceId, rackId: null },
+      groupId,
+      memberId,
+      memberEpoch: this.epoch,
+      instanceId,
+      rackId: null,
       rebalanceTimeoutMs: isWhole ? rebalanceTimeoutMs : -1,
       subscribedTopicNames: isWhole && topics !== undefined ? [...topics] : null,
       subscribedTopicRegex: isWhole ? pattern : null,

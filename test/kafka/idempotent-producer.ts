@@ -146,7 +146,12 @@ export class IdempotentProducer {
     for (const { record, timestamp } of records) this.#builder.append(record.key, record.value, record.headers, timestamp);
     this.#builder.setProducer(this.#producerId, lane.epoch, sequence);
     const batch: Batch = {
-      ...{ records, bytes: this.#builder.build(), sequence, attempts: 0, isFlying: false, wasReset: false },
+      records,
+      bytes: this.#builder.build(),
+      sequence,
+      attempts: 0,
+      isFlying: false,
+      wasReset: false,
       expiry: this.#client.environment.after(this.#options.deliveryTimeoutMs, () => this.#giveUp(lane, batch)),
     };
     return batch;

@@ -11,12 +11,22 @@ import { coordinatorOf } from './group-caller.ts';
 
 const groupId = 'billing';
 const classic = {
-  ...{ groupId, memberId: '', sessionTimeoutMs: 10_000, protocolType: 'consumer' },
+  groupId,
+  memberId: '',
+  sessionTimeoutMs: 10_000,
+  protocolType: 'consumer',
   protocols: [{ name: 'range', metadata: Buffer.from('\0\0\0\0\0\x01\0\x06orders') }],
 };
 const consumer = {
-  ...{ groupId, memberId: 'a', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: 10_000 },
-  ...{ subscribedTopicNames: ['orders'], serverAssignor: null, topicPartitions: [] },
+  groupId,
+  memberId: 'a',
+  memberEpoch: 0,
+  instanceId: null,
+  rackId: null,
+  rebalanceTimeoutMs: 10_000,
+  subscribedTopicNames: ['orders'],
+  serverAssignor: null,
+  topicPartitions: [],
 };
 
 let world: SimWorld;

@@ -56,7 +56,8 @@ test.each([
   const apiVersions3 = [0, 18, 0, 3, 0, 0, 0, 9];
   const frame = Buffer.from([...apiVersions3, ...clientId, ...unknown, ...compact('shop'), ...compact('1.0'), ...unknown]);
   expect(readRequest(frame)).toMatchObject({
-    ...{ correlationId: 9, clientId: read },
+    correlationId: 9,
+    clientId: read,
     message: { clientSoftwareName: 'shop', clientSoftwareVersion: '1.0' },
   });
 });

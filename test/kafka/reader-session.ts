@@ -36,9 +36,11 @@ export class ReaderSession {
     };
     const forgotten = [...before].filter(([key]) => !wanted.has(key));
     return {
-      ...{ sessionId: this.#id, sessionEpoch: this.#epoch },
+      sessionId: this.#id,
+      sessionEpoch: this.#epoch,
       topics: [...wanted].filter(isNews).map(([, { topic, topicId, partition, offset, leaderEpoch }]) => ({
-        ...{ topic, topicId },
+        topic,
+        topicId,
         partitions: [{ partition, currentLeaderEpoch: leaderEpoch, fetchOffset: offset, partitionMaxBytes: MAX_PARTITION_BYTES }],
       })),
       forgottenTopicsData: forgotten.map(([, { topic, topicId, partition }]) => ({ topic, topicId, partitions: [partition] })),

@@ -37,7 +37,9 @@ function open(context: BrokerContext, options: Partial<SessionOptions> = {}): vo
   answers = [];
   sent = 0;
   session = new KafkaSession({
-    ...{ operations: { broker: context, logins: loginsOf(broker) } as BrokerOperations, listener: 'PLAINTEXT', host: 'test' },
+    operations: { broker: context, logins: loginsOf(broker) } as BrokerOperations,
+    listener: 'PLAINTEXT',
+    host: 'test',
     sendResponse: (parts, left) => {
       answers.push(Buffer.concat(parts));
       left();

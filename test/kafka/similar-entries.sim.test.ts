@@ -38,8 +38,13 @@ test('DescribeAcls lists resources apart that differ only in their type, pattern
   const creations = resources.map((resource, at) => ({ ...resource, resourcePatternType: resource.patternType, ...entryOf(at) }));
   await caller.ask(createAcls, 3, { creations });
   const described = await caller.ask(describeAcls, 3, {
-    ...{ resourceTypeFilter: 1, resourceNameFilter: null, patternTypeFilter: 1 },
-    ...{ principalFilter: null, hostFilter: null, operation: 1, permissionType: 1 },
+    resourceTypeFilter: 1,
+    resourceNameFilter: null,
+    patternTypeFilter: 1,
+    principalFilter: null,
+    hostFilter: null,
+    operation: 1,
+    permissionType: 1,
   });
   expect(new Set(described.resources)).toEqual(new Set(resources.map((resource, at) => ({ ...resource, acls: [entryOf(at)] }))));
 });

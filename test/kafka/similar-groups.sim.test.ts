@@ -39,7 +39,8 @@ beforeAll(async () => {
 afterAll(() => world[Symbol.asyncDispose]());
 
 const offsetOf = ([name, partitionIndex]: (typeof PARTITIONS)[number], committedOffset: number) => ({
-  ...{ name, topicId: NO_UUID },
+  name,
+  topicId: NO_UUID,
   partitions: [{ partitionIndex, committedOffset, committedMetadata: null }],
 });
 

@@ -82,7 +82,10 @@ test('a topic with three replicas can be created and written while one of three 
   expect(await three.send(topic, 'first')).toEqual([0]);
   const asked = await KafkaCaller.connect(three, 1);
   const given = (name: string, brokerIds: number[]) => ({
-    ...{ name, numPartitions: -1, replicationFactor: -1, configs: [] },
+    name,
+    numPartitions: -1,
+    replicationFactor: -1,
+    configs: [],
     assignments: [{ partitionIndex: 0, brokerIds }],
   });
   const topics = [given('given', [3, 1, 2]), given('no-majority', [1, 3])];

@@ -53,7 +53,9 @@ export class TransactionCaller {
   async addPartitions(version: number, partitions = [0]): Promise<number[]> {
     const { transactionalId, producerId, producerEpoch } = this.producer;
     const { resultsByTopicV3AndBelow: results } = await this.coordinator.ask(addPartitionsToTxn, version, {
-      ...{ v3AndBelowTransactionalId: transactionalId, v3AndBelowProducerId: producerId, v3AndBelowProducerEpoch: producerEpoch },
+      v3AndBelowTransactionalId: transactionalId,
+      v3AndBelowProducerId: producerId,
+      v3AndBelowProducerEpoch: producerEpoch,
       v3AndBelowTopics: partitions.map((partition) => ({ name: transactionalId, partitions: [partition] })),
     });
     return results.flatMap(({ resultsByPartition }) => resultsByPartition.map(({ partitionErrorCode }) => partitionErrorCode));

@@ -160,9 +160,23 @@ export function imagesOf(log: readonly (readonly MetadataRecord[])[]): MetadataI
 
 /** The lowest feature level of each record type that needs more than level 1. */
 const LEVELS: Partial<Record<MetadataRecord['type'], number>> = {
-  ...{ setTarget: 2, clearTarget: 2, replicasCommitted: 2, replicaFailed: 2 },
-  ...{ brokerConfig: 3, brokerState: 3, removeBroker: 3, addPartitions: 3, setTargets: 3, setControllers: 3, controllerMembers: 3 },
-  ...{ processRoles: 3, quorumRecovered: 3, recoverPartition: 3, brokerMachine: 8, laggingReplicas: 9, groupConfigs: 9 },
+  setTarget: 2,
+  clearTarget: 2,
+  replicasCommitted: 2,
+  replicaFailed: 2,
+  brokerConfig: 3,
+  brokerState: 3,
+  removeBroker: 3,
+  addPartitions: 3,
+  setTargets: 3,
+  setControllers: 3,
+  controllerMembers: 3,
+  processRoles: 3,
+  quorumRecovered: 3,
+  recoverPartition: 3,
+  brokerMachine: 8,
+  laggingReplicas: 9,
+  groupConfigs: 9,
 };
 
 /** `branch` ensures that no two logs give a topic the same id. */

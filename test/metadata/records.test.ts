@@ -111,7 +111,10 @@ describe('metadata records', () => {
     const disks = [{ brokerId: 1 as BrokerId, directoryId: d(1) as DirectoryId }];
     const created = { ...topicRecord(emptyImage, 1, [[1]]), disks };
     const moved: MetadataRecord = {
-      ...{ type: 'setTargets', topicId, firstReplicaId: 1, disks },
+      type: 'setTargets',
+      topicId,
+      firstReplicaId: 1,
+      disks,
       targets: [{ partition: 0, replicas: [{ disk: 1 }] }],
     };
     for (const record of [created, moved])

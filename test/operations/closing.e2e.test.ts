@@ -82,14 +82,19 @@ async function underLoad(client: Client, work: () => Promise<void>): Promise<voi
 test('an open cluster is secured with three rolling restarts, and no client sees an error', async () => {
   const before = (id: number) => ({ listeners: `PLAINTEXT://${open(id)}`, ...voters(open) });
   const both = (id: number) => ({
-    ...{ ...before(id), ...stores(), listeners: `PLAINTEXT://${open(id)},SASL_SSL://${secure(id)}` },
-    ...{ 'inter.broker.listener.name': 'PLAINTEXT', 'flotilla.cluster.secret': 'the secret of the cluster' },
+    ...before(id),
+    ...stores(),
+    listeners: `PLAINTEXT://${open(id)},SASL_SSL://${secure(id)}`,
+    'inter.broker.listener.name': 'PLAINTEXT',
+    'flotilla.cluster.secret': 'the secret of the cluster',
     'connections.max.reauth.ms': 3_000,
   });
   const moved = (id: number) => ({ ...both(id), ...voters(secure), 'inter.broker.listener.name': 'SASL_SSL' });
   const shut = (id: number) => ({
-    ...{ ...moved(id), listeners: `SASL_SSL://${secure(id)}` },
-    ...{ 'authorizer.class.name': 'StandardAuthorizer', 'super.users': 'User:admin' },
+    ...moved(id),
+    listeners: `SASL_SSL://${secure(id)}`,
+    'authorizer.class.name': 'StandardAuthorizer',
+    'super.users': 'User:admin',
   });
   await Promise.all(IDS.map((id) => start(id, before(id))));
   await using anonymous = await connect({ bootstrap: IDS.map(open).join() });

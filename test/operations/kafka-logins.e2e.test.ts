@@ -55,12 +55,10 @@ function kafka(listener: string, options: Partial<kafkajs.KafkaConfig>) {
 
 async function platformatic(mechanism: (typeof MECHANISMS)[number], password: string, audience: string) {
   return new Admin({
-    ...{
-      clientId: 'test',
-      bootstrapBrokers: [running.broker.addresses.get('SASL_SSL') as string],
-      retries: 0,
-      tls: { ca: certificates.ca },
-    },
+    clientId: 'test',
+    bootstrapBrokers: [running.broker.addresses.get('SASL_SSL') as string],
+    retries: 0,
+    tls: { ca: certificates.ca },
     sasl: { mechanism, username: 'alice', password, token: await tokenFor(audience), reauthFraction: 0.25 },
   });
 }
@@ -68,7 +66,9 @@ async function platformatic(mechanism: (typeof MECHANISMS)[number], password: st
 describe.concurrent.each(MECHANISMS)('%s', (mechanism) => {
   const sasl = (password: string, audience: string) =>
     ({
-      ...{ mechanism: mechanism.toLowerCase(), username: 'alice', password },
+      mechanism: mechanism.toLowerCase(),
+      username: 'alice',
+      password,
       oauthBearerProvider: async () => ({ value: await tokenFor(audience) }),
     }) as SASLOptions;
 

@@ -4,8 +4,13 @@ import { aclProblemFinder } from '../../src/security/acl-problems.ts';
 
 const problemOf = aclProblemFinder(['alice', 'bob', 'Bob'], new Set(['User:root']));
 const usual: Acl = {
-  ...{ principal: 'User:alice', permission: 'deny', operation: 'read', host: '*' },
-  ...{ resourceType: 'topic', resourceName: 'orders', patternType: 'literal' },
+  principal: 'User:alice',
+  permission: 'deny',
+  operation: 'read',
+  host: '*',
+  resourceType: 'topic',
+  resourceName: 'orders',
+  patternType: 'literal',
 };
 
 test.each<[Partial<Acl>, RegExp]>([

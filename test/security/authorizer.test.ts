@@ -50,13 +50,19 @@ const operation = fc.oneof(oneOf('write', 'describe', 'all', 'describe-configs',
 const addresses = ['10.0.0.1', '::ffff:10.0.0.1', '10.0.1.7', '::1', '0:0:0:0:0:0:0:1', '2001:DB8::7', 'client', 'client-2'];
 const ranges = ['10.0.0.0/24', '10.0.0.9/23', '0.0.0.0/0', '10.0.0.1/32', '2001:db8::/33', '::ffff:10.0.0.0/120'];
 const anyAcl: fc.Arbitrary<Acl> = fc.record({
-  ...{ resourceType, resourceName: nameOf(1), patternType: oneOf('literal', 'prefixed'), operation },
+  resourceType,
+  resourceName: nameOf(1),
+  patternType: oneOf('literal', 'prefixed'),
+  operation,
   principal: oneOf('User:ann', 'User:ann', 'User:bob', 'User:*'),
   host: fc.oneof(fc.constant('*'), oneOf(...addresses, ...ranges)),
   permission: oneOf('allow', 'allow', 'deny'),
 });
 const anyQuestion: fc.Arbitrary<AccessRequest> = fc.record({
-  ...{ resourceType, resourceName: nameOf(0), operation, host: oneOf(...addresses) },
+  resourceType,
+  resourceName: nameOf(0),
+  operation,
+  host: oneOf(...addresses),
   principal: oneOf('User:ann', 'User:ann', 'User:ann', 'User:bob', 'User:root', 'User:*', BROKER),
 });
 const anySettings = fc.record({ superUsers: fc.constant(new Set(['User:root'])), allowsWithoutAcl: fc.boolean() });

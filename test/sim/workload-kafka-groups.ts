@@ -133,7 +133,11 @@ export class KafkaGroup {
     const memberId = `${this.name}-${++this.#born}`;
     const sessionTimeoutMs = SESSION_MS[protocol];
     const options = {
-      ...{ groupId: this.name, memberId, ledger: this.#ledger, failed, sessionTimeoutMs },
+      groupId: this.name,
+      memberId,
+      ledger: this.#ledger,
+      failed,
+      sessionTimeoutMs,
       lettingGoMs: random.pick([0, 0, 300, 2_000]),
       rebalanceTimeoutMs: sessionTimeoutMs + random.pick([0, 5_000]),
       began: (key: string) => void this.#work(worker, key).catch(failed),
@@ -143,7 +147,10 @@ export class KafkaGroup {
     const consumers = new Map<string, number>();
     const reader = new SessionReader(client, {
       version: protocol === 'classic' ? CLASSIC_FETCH_VERSION : CONSUMER_FETCH_VERSION,
-      ...{ rack: '', maxWaitMs: 500, minBytes: 10_000, failed },
+      rack: '',
+      maxWaitMs: 500,
+      minBytes: 10_000,
+      failed,
       records: (topic, partition, records) => {
         const consumer = consumers.get(`${topic}-${partition}`);
         if (consumer === undefined) return;

@@ -158,7 +158,9 @@ export class KafkaLoad {
     const reader = new SessionReader(client, {
       version: shape.fetchVersion,
       rack: random.chance(0.6) ? rackOf(1 + random.below(cluster.machines.length)) : '',
-      ...{ maxWaitMs: 500, minBytes: random.pick([1, 5_000]), failed },
+      maxWaitMs: 500,
+      minBytes: random.pick([1, 5_000]),
+      failed,
       records: (topic, partition, records) => void polled(consumer, topic, partition, records),
     });
     this.#readers.push({ client, reader });

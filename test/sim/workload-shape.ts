@@ -97,14 +97,17 @@ export function widened(shape: WorkloadShape, random: SeededRandom): WorkloadSha
 
 /** A minimal load for worlds that focus on transactions. */
 export const LIGHT_WORKLOAD: Partial<WorkloadShape> = {
-  ...{ topics: 1, partitions: 1, producers: 1, consumers: 0, sendEveryMs: 500, valueBytes: 16 },
-  ...{
-    administers: false,
-    deletesRecords: false,
-    rests: false,
-    groups: false,
-    subscriptions: false,
-    compaction: undefined,
-    kafka: undefined,
-  },
+  topics: 1,
+  partitions: 1,
+  producers: 1,
+  consumers: 0,
+  sendEveryMs: 500,
+  valueBytes: 16,
+  administers: false,
+  deletesRecords: false,
+  rests: false,
+  groups: false,
+  subscriptions: false,
+  compaction: undefined,
+  kafka: undefined,
 };

@@ -107,7 +107,12 @@ export class Workload {
     if (shape.kafka !== undefined) this.#kafka = this.#kafkaLoad(shape.kafka, ofKafka);
     if (shape.subscriptions === true) {
       this.#subscriptions = new SubscriptionLoad({
-        ...{ cluster, random: random.fork(), signal: this.#stop.signal, places: this.#places(), open: () => this.#open(), idOf },
+        cluster,
+        random: random.fork(),
+        signal: this.#stop.signal,
+        places: this.#places(),
+        open: () => this.#open(),
+        idOf,
         failed: (error) => this.#fail(error),
       });
     }
@@ -116,8 +121,15 @@ export class Workload {
   #kafkaLoad(shape: KafkaShape, random: SeededRandom): KafkaLoad {
     const { partitions, deliveryTimeoutMs, maxInFlight, sendEveryMs } = this.shape;
     return new KafkaLoad({
-      ...{ cluster: this.#cluster, random, signal: this.#stop.signal, shape, topics: this.#topics() },
-      ...{ partitions, deliveryTimeoutMs, maxInFlight, sendEveryMs },
+      cluster: this.#cluster,
+      random,
+      signal: this.#stop.signal,
+      shape,
+      topics: this.#topics(),
+      partitions,
+      deliveryTimeoutMs,
+      maxInFlight,
+      sendEveryMs,
       begin: (producer, place) => {
         const { record, slot } = this.#begin(producer, place);
         return { record: encoded(record), acknowledged: (offset) => this.#acknowledge(slot, offset) };
@@ -516,7 +528,8 @@ interface Sent {
 function encoded({ key, value, headers = {} }: Sent): ProducedRecord {
   const bytes = (text: string | null | undefined) => (text == null ? null : Buffer.from(text));
   return {
-    ...{ key: bytes(key), value: bytes(value) },
+    key: bytes(key),
+    value: bytes(value),
     headers: Object.entries(headers).map(([name, text]) => ({ key: name, value: bytes(text) })),
   };
 }

@@ -19,8 +19,11 @@ const again = (json: unknown, form?: 'readable') => converter.toJson(converter.f
 test('decimals, dates and times are texts in the readable form, and every form accepts those', () => {
   const texts = { price: '-1.28', day: '2026-01-31', time: '23:59:00.000000001', rate: '0.50', at: '2026-01-31T12:00:00Z' };
   const messages = {
-    ...{ price: { value: 'gA==', precision: 3, scale: 2 }, day: { year: 2026, month: 1, day: 31 } },
-    ...{ time: { hours: 23, minutes: 59, seconds: 0, nanos: 1 }, rate: { value: '0.50' }, at: texts.at },
+    price: { value: 'gA==', precision: 3, scale: 2 },
+    day: { year: 2026, month: 1, day: 31 },
+    time: { hours: 23, minutes: 59, seconds: 0, nanos: 1 },
+    rate: { value: '0.50' },
+    at: texts.at,
   };
   expect(again({ next: { ...texts, at: '2026-01-31 13:00+01' } })).toMatchObject({ next: messages });
   expect(again({ next: messages }, 'readable')).toMatchObject({ next: texts });

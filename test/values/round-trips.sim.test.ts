@@ -84,8 +84,13 @@ test.each([{}, { form: 'readable' }, { form: 'readable', isJavaScript: true }] a
 const logical = (type: string, logicalType: string, more = {}) => ({ type, logicalType, ...more });
 const everyAvroType = record('All', {
   ...Object.fromEntries(['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'].map((name) => [name, name])),
-  ...{ day: logical('int', 'date'), ms: logical('int', 'time-millis'), us: logical('long', 'time-micros'), id: logical('string', 'uuid') },
-  ...{ at: logical('long', 'timestamp-nanos'), local: logical('long', 'local-timestamp-millis'), any: logical('bytes', 'big-decimal') },
+  day: logical('int', 'date'),
+  ms: logical('int', 'time-millis'),
+  us: logical('long', 'time-micros'),
+  id: logical('string', 'uuid'),
+  at: logical('long', 'timestamp-nanos'),
+  local: logical('long', 'local-timestamp-millis'),
+  any: logical('bytes', 'big-decimal'),
   price: logical('bytes', 'decimal', { precision: 38, scale: 9 }),
   cents: { ...fixedOf('Cents', 8), logicalType: 'decimal', precision: 18, scale: 2 },
   guid: { ...fixedOf('Guid', 16), logicalType: 'uuid' },
@@ -135,8 +140,13 @@ test('Protobuf', () => {
 test('JSON Schema', () => {
   const string = (format: string) => ({ type: 'string', format });
   const properties = {
-    ...{ id: { type: 'integer' }, price: { type: ['number', 'null'] }, at: string('date-time'), guid: { $ref: '#/$defs/guid' } },
-    ...{ state: { enum: ['a', 'b'] }, tags: { type: 'array', items: { anyOf: [{ type: 'null' }, { type: 'boolean' }] } }, free: {} },
+    id: { type: 'integer' },
+    price: { type: ['number', 'null'] },
+    at: string('date-time'),
+    guid: { $ref: '#/$defs/guid' },
+    state: { enum: ['a', 'b'] },
+    tags: { type: 'array', items: { anyOf: [{ type: 'null' }, { type: 'boolean' }] } },
+    free: {},
     counts: { type: 'object', additionalProperties: { type: 'integer' } },
   };
   const converter = converting(json({ $defs: { guid: string('uuid') }, type: 'object', properties, required: ['id'] }));

@@ -49,8 +49,12 @@ describe("a worker's keys", () => {
     const yaml =
       'session.timeout.ms: 2000\nbootstrap.servers: a:1\nflotilla:\n  connect:\n    file.roots: [/a, /b]\n    memory.limit.mb: 64\n';
     const env = {
-      ...{ FLOTILLA_SESSION_TIMEOUT_MS: '3000', FLOTILLA_CONNECT_MEMORY_LIMIT_MB: '128', FLOTILLA_BOOTSTRAP: 'b:1' },
-      ...{ FLOTILLA_VALUE_CONVERTER_SCHEMAS_ENABLE: 'false', FLOTILLA_SSL_KEYSTORE_LOCATION: 'of a broker', FLOTILLA_CONNECT_ROOTS: '/' },
+      FLOTILLA_SESSION_TIMEOUT_MS: '3000',
+      FLOTILLA_CONNECT_MEMORY_LIMIT_MB: '128',
+      FLOTILLA_BOOTSTRAP: 'b:1',
+      FLOTILLA_VALUE_CONVERTER_SCHEMAS_ENABLE: 'false',
+      FLOTILLA_SSL_KEYSTORE_LOCATION: 'of a broker',
+      FLOTILLA_CONNECT_ROOTS: '/',
     };
     const { keys, defaults, warnings } = await read(yaml, env, ['session.timeout.ms=4000']);
     expect(keys).toMatchObject({ 'session.timeout.ms': 4000, 'flotilla.connect.memory.limit.mb': 128, 'bootstrap.servers': undefined });

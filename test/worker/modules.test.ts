@@ -9,14 +9,23 @@ import { writeFiles } from './parts.ts';
 test('plugins are single modules, folders and installed packages, and none outside the directory', () => {
   using directory = new TemporaryDirectory();
   writeFiles(directory.join('p'), {
-    ...{ 'a.ts': '', 'b.cjs': '', 'a.d.ts': '', '.hidden.js': '', 'java/x.jar': '', '../elsewhere.js': '' },
-    ...{ 'folder/package.json': { main: 'lib/main' }, 'folder/lib/main.js': '', 'wrong/package.json': '{' },
+    'a.ts': '',
+    'b.cjs': '',
+    'a.d.ts': '',
+    '.hidden.js': '',
+    'java/x.jar': '',
+    '../elsewhere.js': '',
+    'folder/package.json': { main: 'lib/main' },
+    'folder/lib/main.js': '',
+    'wrong/package.json': '{',
     'package.json': { dependencies: { '@a/b': '1.0.0', gone: '1.0.0', flotilla: '1.0.0' } },
     'node_modules/@a/b/package.json': {
       version: '1.0.0',
       exports: { '.': { types: './t', require: './c', import: { default: './m.js' } } },
     },
-    ...{ 'node_modules/@a/b/m.js': '', 'node_modules/indirect/package.json': {}, 'node_modules/indirect/index.js': '' },
+    'node_modules/@a/b/m.js': '',
+    'node_modules/indirect/package.json': {},
+    'node_modules/indirect/index.js': '',
   });
   symlinkSync(directory.join('elsewhere.js'), directory.join('p/link.js'));
   const modules = findModules({ shipped: '', path: [directory.join('missing'), directory.join('p')] });

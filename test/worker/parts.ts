@@ -35,7 +35,9 @@ export function threadsOf({ keys, bootstrap = '', shipped, variables }: Given) {
   const session = { streams: { env: { ...process.env, ...variables } }, signal: new AbortController().signal };
   const parts = workerParts(session as unknown as Session, workerConfig(keys));
   const options = threadOptions({
-    ...{ ...parts, access: { bootstrap }, places: { ...parts.places, ...(shipped !== undefined && { shipped }) } },
+    ...parts,
+    access: { bootstrap },
+    places: { ...parts.places, ...(shipped !== undefined && { shipped }) },
     // The test runner's options would turn the bundle off.
     entry: { ...parts.entry, argv: ['bundle', ...(parts.entry.argv ?? []).slice(1)] },
     log: openLogger({ level: 'debug', format: 'json', write: (line) => lines.push(JSON.parse(line)) }),

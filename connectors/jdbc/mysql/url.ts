@@ -20,8 +20,17 @@ const MODES = ['disabled', 'preferred', 'required', 'verify_ca', 'verify_identit
 const MARIADB_MODES = ['disable', 'trust', 'verify-ca', 'verify-full'] as const;
 /** The parameters that would change who may connect to whom, or what a value means. The drivers' others only tune them. */
 const REFUSED = {
-  ...{ trustCertificateKeyStoreUrl: [], clientCertificateKeyStoreUrl: [], trustStore: [], keyStore: [], socketFactory: [] },
-  ...{ localSocket: [], pipe: [], credentialType: [], authenticationPlugins: [], sessionVariables: [], socksProxyHost: [] },
+  trustCertificateKeyStoreUrl: [],
+  clientCertificateKeyStoreUrl: [],
+  trustStore: [],
+  keyStore: [],
+  socketFactory: [],
+  localSocket: [],
+  pipe: [],
+  credentialType: [],
+  authenticationPlugins: [],
+  sessionVariables: [],
+  socksProxyHost: [],
 };
 
 export function isMysqlUrl(url: string): boolean {
@@ -39,8 +48,13 @@ export function parseMysqlUrl(url: string, properties: Readonly<Record<string, s
     throw new ConnectorError(`The parameter ${name} must be a number of milliseconds.`);
   };
   return {
-    ...{ hosts, user, parameters, database: decoded(path), sslMode: sslModeOf(url, parameters) },
-    ...{ connectTimeoutMs: milliseconds('connectTimeout') || 10_000, queryTimeoutMs: milliseconds('socketTimeout') },
+    hosts,
+    user,
+    parameters,
+    database: decoded(path),
+    sslMode: sslModeOf(url, parameters),
+    connectTimeoutMs: milliseconds('connectTimeout') || 10_000,
+    queryTimeoutMs: milliseconds('socketTimeout'),
   };
 }
 

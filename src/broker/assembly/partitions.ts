@@ -56,7 +56,13 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   const groupConfig = () => dynamic.now.groups;
   const settingsOf = (groupId: string) => queueSettings(dynamic.now.queues, metadata.image.groupConfigs.get(groupId));
   const coordinators = new GroupCoordinators({
-    ...{ metadata, environment, log, clock, checksum, config: groupConfig, failed: fatal },
+    metadata,
+    environment,
+    log,
+    clock,
+    checksum,
+    config: groupConfig,
+    failed: fatal,
     shareLimits: (groupId) => ({ sessionTimeoutMs: settingsOf(groupId).sessionTimeoutMs, maxMembers: dynamic.now.queues.maxMembers }),
     hidesTopics: config.security.hasAuthorizer,
   });

@@ -19,7 +19,12 @@ export function assembleQueues(
 ): QueueHost {
   const { environment, crc32c, log, compute } = options;
   const context: BrokerQueueContext = {
-    ...{ environment, crc32c, log, settingsOf, clock: cluster.broker.steadyClock, counts: new QueueCounts() },
+    environment,
+    crc32c,
+    log,
+    settingsOf,
+    clock: cluster.broker.steadyClock,
+    counts: new QueueCounts(),
     permitClients: new PermitClients({
       environment,
       brokerId: options.config.nodeId,

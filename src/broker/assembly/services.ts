@@ -96,8 +96,12 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
   const { controller, local, hint } = quorum;
   const producerIds = new ProducerIds({ broker: context, controller, local, hint });
   const transactions = new TransactionOperations({
-    ...{ context, coordinators: hosted.transactionCoordinators, producerIds, orphans: hosted.orphans },
-    ...{ topic: membership.transactionsTopic, offsetsTopic: membership.offsetsTopic },
+    context,
+    coordinators: hosted.transactionCoordinators,
+    producerIds,
+    orphans: hosted.orphans,
+    topic: membership.transactionsTopic,
+    offsetsTopic: membership.offsetsTopic,
   });
   const schemas = new SchemaOperations(context, all.schemas.registry);
   context.validator.schemas = all.schemas.checks;
@@ -209,7 +213,17 @@ export function observeComponents({ assemblyContext, hosted, quorum, upkeep }: B
   const { broker: context, others, diskMonitor: disk, coordinators, transactionCoordinators, orphans, queues } = hosted;
   const { retention, cleaner } = upkeep;
   return observe({
-    ...{ context, others, host, transport, disk, retention, cleaner, coordinators, transactionCoordinators, orphans, queues },
+    context,
+    others,
+    host,
+    transport,
+    disk,
+    retention,
+    cleaner,
+    coordinators,
+    transactionCoordinators,
+    orphans,
+    queues,
     ticks: hosted.schedules.context.counts,
     wal: storage.wal,
     controllerId: () => controllerIdOf(quorum),

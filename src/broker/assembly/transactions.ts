@@ -34,7 +34,11 @@ export function assembleTransactions(
   const routes = new Routes({ self: config.nodeId, metadata, clock: environment, peerAt });
   const router: TransactionRouter = new TransactionRouter({ metadata, environment, log, partitions, routes });
   const coordinators = new TransactionCoordinators({
-    ...{ metadata, environment, log, clock, failed: fatal },
+    metadata,
+    environment,
+    log,
+    clock,
+    failed: fatal,
     checksum: (payload) => crc32(payload),
     config: () => dynamic.now.transactions,
     writeMarker: (...marker) => router.writeMarker(...marker),

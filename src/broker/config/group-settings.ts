@@ -114,14 +114,20 @@ export const groupSettingKeys: readonly GroupSettingKey[] = [
   },
   {
     key: 'share.retry.backoff.multiplier',
-    ...{ type: 'number', default: '2', min: 1, max: 100, dynamic: true },
+    type: 'number',
+    default: '2',
+    min: 1,
+    max: 100,
+    dynamic: true,
     doc: 'Each further wait is this many times as long.',
   },
   { key: 'share.retry.backoff.max.ms', ...time(3_600_000, 0), dynamic: true, doc: 'The wait grows up to this time.' },
   bounded('session.timeout.ms'),
   {
     key: 'errors.deadletterqueue.topic.name',
-    ...{ type: 'string', default: '', dynamic: true },
+    type: 'string',
+    default: '',
+    dynamic: true,
     doc: "The topic that gets a copy of a queue's dead letters. It must set errors.deadletterqueue.group.enable=true, and its name must begin with errors.deadletterqueue.topic.name.prefix.",
   },
   {

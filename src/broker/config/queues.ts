@@ -15,23 +15,33 @@ function bounded<const Name extends string>(name: Name, row: Pick<ConfigKey, 'ty
 
 export const queueKeys = [
   ...bounded('record.lock.duration.ms', {
-    ...{ type: 'duration', default: '30s', min: 1000 },
+    type: 'duration',
+    default: '30s',
+    min: 1000,
     doc: 'How long a worker holds a record of a queue, unless it renews the lock. The record is then delivered again.',
   }),
   ...bounded('delivery.count.limit', {
-    ...{ type: 'int', default: '5', min: 2 },
+    type: 'int',
+    default: '5',
+    min: 2,
     doc: 'How often a queue delivers a record before it is dead. More than 32,767 counts as that number.',
   }),
   ...bounded('partition.max.record.locks', {
-    ...{ type: 'int', default: '2000', min: 100 },
+    type: 'int',
+    default: '2000',
+    min: 100,
     doc: 'How many records of a partition the workers of a queue may hold together. More than 100,000 counts as that number.',
   }),
   ...bounded('session.timeout.ms', {
-    ...{ type: 'duration', default: '45s', min: 1 },
+    type: 'duration',
+    default: '45s',
+    min: 1,
     doc: "How long a queue's worker may send no heartbeat before it is removed from its group.",
   }),
   ...bounded('heartbeat.interval.ms', {
-    ...{ type: 'duration', default: '5s', min: 1 },
+    type: 'duration',
+    default: '5s',
+    min: 1,
     doc: "How often a queue's workers send heartbeats. The interval is capped at a third of the session timeout.",
   }),
   {

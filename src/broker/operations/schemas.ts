@@ -54,7 +54,10 @@ export class SchemaOperations {
     const access = this.#accessOf(call.caller);
     const versions = found.versions.filter((version) => access.allows('read', version.subject));
     const shown = {
-      ...{ id: found.id, isLarge: found.isLarge, numbered: found.numbered, versions },
+      id: found.id,
+      isLarge: found.isLarge,
+      numbered: found.numbered,
+      versions,
       get parsed() {
         return found.parsed;
       },

@@ -91,8 +91,12 @@ export async function describeQueue(queue: Queue): Promise<QueueDescription> {
   const firstSinceMs = first && stored && Math.max(sinceOf(queue.context, stored.record), first.timeMs <= nowMs ? first.timeMs : 0);
   const nextDueMs = Math.min(later.earliestMs, unread.nextDueMs);
   return {
-    ...{ startOffset, endOffset, leaderEpoch: partition.leaderEpoch, ...counts },
-    ...{ waiting: waiting - unread.delayed - unread.skipped - skipped, delayed: later.count + unread.delayed },
+    startOffset,
+    endOffset,
+    leaderEpoch: partition.leaderEpoch,
+    ...counts,
+    waiting: waiting - unread.delayed - unread.skipped - skipped,
+    delayed: later.count + unread.delayed,
     waitingSinceMs: firstSinceMs ?? unread.waitingSinceMs,
     nextDueMs: nextDueMs === Number.POSITIVE_INFINITY ? undefined : nextDueMs,
     problem: problemOf(queue),

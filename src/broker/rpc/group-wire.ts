@@ -24,7 +24,9 @@ import type { ListedGroup } from '../operations/groups/groups.ts';
 
 export function messageFromWire({ sequence, join, subscription, held, leave, computed }: MemberRequest): MemberMessage {
   return {
-    ...{ sequence, subscription, leave },
+    sequence,
+    subscription,
+    leave,
     join: join && joinFromWire(join),
     held: held && { revision: held.revision, partitions: keysFromWire(held.partitions) },
     computed: computed && {
@@ -93,7 +95,12 @@ export function memberToWire(
 ): MessageInitShape<typeof MemberDescriptionSchema> {
   const { memberId, instanceId, clientId, host, rack, epoch, subscription, target } = member;
   return {
-    ...{ memberId, instanceId, clientId, host, rack, connected },
+    memberId,
+    instanceId,
+    clientId,
+    host,
+    rack,
+    connected,
     memberEpoch: epoch,
     subscription: { ...subscription, topics: [...subscription.topics], userData: subscription.userData.slice() },
     assigned: keysToWire(assigned, image),

@@ -50,7 +50,10 @@ function handlersOfGroups(context: BrokerContext, groups: GroupOperations): [str
       const { image } = context.metadata;
       const { epoch, assignmentEpoch, assignor, offsets } = described.group;
       return {
-        ...{ group: listingToWire(described), groupEpoch: epoch, assignmentEpoch, assignor },
+        group: listingToWire(described),
+        groupEpoch: epoch,
+        assignmentEpoch,
+        assignor,
         members: described.members.map((each) => memberToWire(each, image)),
         offsets: [...offsets].map((each) => offsetToWire(each, image)),
         coordinator: context.config.nodeId,

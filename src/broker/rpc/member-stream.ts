@@ -71,7 +71,10 @@ export class MemberStream implements StreamReceiver<MemberRequest>, MemberProtoc
       ),
     );
     const wireMembers = members.map(({ target, topics: subscribed, ...member }) => ({
-      ...{ memberId: member.memberId, instanceId: member.instanceId, rack: member.rack, userData: member.userData.slice() },
+      memberId: member.memberId,
+      instanceId: member.instanceId,
+      rack: member.rack,
+      userData: member.userData.slice(),
       topics: [...subscribed].map((topicId) => image.topics.get(topicId)?.name ?? ''),
       assigned: keysToWire(target, image),
       assignmentData: member.assignmentData ?? new Uint8Array(),

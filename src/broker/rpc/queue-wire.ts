@@ -34,14 +34,21 @@ export function resultToWire(
   errorToWire: (error: FlotillaError) => WireError,
 ): MessageInitShape<typeof QueuePartitionResultSchema> {
   return {
-    ...{ partition, count, chunks: [...chunks], ...(error && { error: errorToWire(error) }), ...(description && { description }) },
+    partition,
+    count,
+    chunks: [...chunks],
+    ...(error && { error: errorToWire(error) }),
+    ...(description && { description }),
     dead: dead.map((letter) => ({ ...letter, cause: letter.cause as DeadLetterCause })),
   };
 }
 
 export function resultFromWire({ partition, error, description, count, dead, chunks }: QueuePartitionResult): CommandResult {
   return {
-    ...{ partition, count, chunks, error: error && fromWireError(error) },
+    partition,
+    count,
+    chunks,
+    error: error && fromWireError(error),
     description: description && {
       ...description,
       waitingSinceMs: description.waitingSinceMs,

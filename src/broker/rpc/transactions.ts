@@ -83,7 +83,13 @@ function identityToWire({ producerId, epoch }: ProducerIdentity) {
 function descriptionToWire(described: DescribedTransaction, coordinator: number): MessageInitShape<typeof TransactionDescriptionSchema> {
   const { transactionalId, state, timeoutMs, startedAtMs = -1, ageMs = -1, partitions } = described;
   return {
-    ...{ transactionalId, ...identityToWire(described), state: states[state], timeoutMs },
-    ...{ startedAtMs: BigInt(startedAtMs), ageMs: BigInt(ageMs), partitions: [...partitions], coordinator },
+    transactionalId,
+    ...identityToWire(described),
+    state: states[state],
+    timeoutMs,
+    startedAtMs: BigInt(startedAtMs),
+    ageMs: BigInt(ageMs),
+    partitions: [...partitions],
+    coordinator,
   };
 }

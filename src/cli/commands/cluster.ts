@@ -15,7 +15,12 @@ export async function describeCluster(session: Session): Promise<void> {
   if (session.json) {
     const { clusterId, controllerId, controllerEpoch, voters, wantedControllers, quorumRecovery } = cluster;
     return void (await session.out.json({
-      ...{ clusterId, controller: controllerId ?? 0, controllerEpoch, voters, wantedControllers, quorumRecovery },
+      clusterId,
+      controller: controllerId ?? 0,
+      controllerEpoch,
+      voters,
+      wantedControllers,
+      quorumRecovery,
       brokers: byId(cluster.brokers).map(brokerJson),
       topics: cluster.topics.map((topic) => ({
         ...topic,

@@ -124,7 +124,12 @@ function recordParser(session: Session, options: ProduceOptions): ToRecord {
   if (partition !== undefined && keepPartitions) throw new UsageError('Give --partition or --keep-partitions, not both.');
   const headers: readonly RecordHeader[] = (options.header ?? []).map(([key, value]) => ({ key, value: Buffer.from(value) }));
   const parse = lineParser({
-    ...{ format, encoding, nullMarker, keySeparator: keySeparator ?? '\t', jsonParts: jsonPartsOf(options, format), form: options.form },
+    format,
+    encoding,
+    nullMarker,
+    keySeparator: keySeparator ?? '\t',
+    jsonParts: jsonPartsOf(options, format),
+    form: options.form,
     keepPartitions: keepPartitions || partition !== undefined,
   });
   let line = 0;

@@ -38,7 +38,10 @@ export async function worker(session: Session, options: ConfigOptions): Promise<
   process.on('uncaughtException', fatal).on('unhandledRejection', fatal);
   try {
     await runWorker({
-      ...{ ...parts, log, access: { bootstrap: chosen.bootstrap, tls, sasl, clientId }, ownFiles: [...parts.ownFiles, ...files] },
+      ...parts,
+      log,
+      access: { bootstrap: chosen.bootstrap, tls, sasl, clientId },
+      ownFiles: [...parts.ownFiles, ...files],
       ready: () => parent?.ready(),
       note: (text) => parent?.send({ type: 'note', text }),
     });

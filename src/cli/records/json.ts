@@ -56,7 +56,13 @@ export function writeJson({ topic, partition, offset, timestamp, key, value, hea
   const object = headersObject(headers, text);
   const headersFit = headers.every((header) => fits(header.value)) && keepsOrder(headers, object);
   return JSON.stringify({
-    ...{ topic, partition, offset, timestamp, key: text(key), value: text(value), headers: object },
+    topic,
+    partition,
+    offset,
+    timestamp,
+    key: text(key),
+    value: text(value),
+    headers: object,
     ...(!fits(key) && { keyBase64: base64(key) }),
     ...(!fits(value) && { valueBase64: base64(value) }),
     ...(!headersFit && { headersBase64: headers.map((header) => ({ key: header.key, value: base64(header.value) })) }),

@@ -87,8 +87,13 @@ function source(it: SourceDescription): Part[] {
     Timestamp: it.timestamp,
   };
   const extended = it.extended && {
-    ...{ Partitions: it.partitions, Replicas: it.replication, 'Written by': idsOf(it.writeQueries), 'Read by': idsOf(it.readQueries) },
-    ...{ Statistics: it.statistics, Errors: it.errorStats, Statement: it.statement },
+    Partitions: it.partitions,
+    Replicas: it.replication,
+    'Written by': idsOf(it.writeQueries),
+    'Read by': idsOf(it.readQueries),
+    Statistics: it.statistics,
+    Errors: it.errorStats,
+    Statement: it.statement,
   };
   return [`${title}\n${facts({ ...stored, ...extended })}`, columns(it.fields, it.type === 'TABLE' ? 'PRIMARY KEY' : 'KEY')];
 }
@@ -96,8 +101,15 @@ function source(it: SourceDescription): Part[] {
 function query(it: QueryDescription): Part[] {
   const pairs = (values: Readonly<Record<string, string>>) => Object.entries(values).map(([name, value]) => `${name}: ${value}`);
   const about = facts({
-    ...{ Query: it.id, Type: it.queryType, State: it.state, Workers: pairs(it.ksqlHostQueryStatus), Reads: it.sources, Writes: it.sinks },
-    ...{ Window: it.windowType, Settings: pairs(it.overriddenProperties), Statement: it.statementText },
+    Query: it.id,
+    Type: it.queryType,
+    State: it.state,
+    Workers: pairs(it.ksqlHostQueryStatus),
+    Reads: it.sources,
+    Writes: it.sinks,
+    Window: it.windowType,
+    Settings: pairs(it.overriddenProperties),
+    Statement: it.statementText,
   });
   const errors = it.queryErrors.map(({ errorMessage }) => errorMessage).join('\n');
   const tasks = section('Tasks', it.tasks?.map(taskLine).join('\n') ?? '');

@@ -23,7 +23,10 @@ export function workerParts({ streams: { env }, signal }: Session, config: Worke
   const compiled = env['NODE_DISABLE_COMPILE_CACHE'] ? undefined : env['NODE_COMPILE_CACHE'] || cache;
   const kept = [...KEPT.map((name) => [name, env[name]]), ['NODE_COMPILE_CACHE', compiled]];
   return {
-    ...{ config, signal, variables: env, places: pluginPlaces(config, env) },
+    config,
+    signal,
+    variables: env,
+    places: pluginPlaces(config, env),
     entry: {
       url: new URL(`cli/bundle/thread.${EXTENSION}`, ROOT_URL),
       argv: [bundledCommand(['worker'], process) === undefined ? 'modules' : 'bundle', ...(cache === undefined ? [] : [cache])],

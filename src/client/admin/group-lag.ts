@@ -47,7 +47,9 @@ export async function lagOf(
     const offset = committed.get(keyOf({ topic, partition }));
     const end = ends[at] ?? 0;
     return {
-      ...{ topic, partition, end },
+      topic,
+      partition,
+      end,
       committed: offset?.offset,
       lag: offset && Math.max(0, end - offset.offset - acknowledgedAbove(offset)),
       metadata: offset?.metadata ?? '',

@@ -273,7 +273,11 @@ function stateOf(state: GroupState = GroupState.EMPTY): GroupStateName {
 function memberOf(member: MemberDescription): GroupMember {
   const { memberId, instanceId, clientId, host, rack, memberEpoch: epoch, connected, subscription } = member;
   return {
-    ...{ memberId, clientId, host, epoch, connected },
+    memberId,
+    clientId,
+    host,
+    epoch,
+    connected,
     instanceId: instanceId || undefined,
     rack: rack || undefined,
     topics: subscription?.topics ?? [],
@@ -290,7 +294,9 @@ function partitionsOf(topics: readonly TopicPartitions[]): GroupPartition[] {
 
 function offsetOf({ topic, topicId, partition, offset, metadata, acknowledged, committedAtMs }: WireOffset): GroupOffset {
   return {
-    ...{ topic, partition, metadata },
+    topic,
+    partition,
+    metadata,
     topicId: hex(topicId),
     offset: Number(offset),
     acknowledged: acknowledged.map(({ first, last }) => ({ first: Number(first), last: Number(last) })),

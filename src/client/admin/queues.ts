@@ -229,8 +229,15 @@ export class QueueAdmin {
     const sum = (field: 'waiting' | 'delayed' | 'inWork' | 'dead' | 'lost') => partitions.reduce((total, each) => total + each[field], 0);
     const first = (field: 'waitingSince' | 'nextDueAt') => partitions.flatMap((each) => each[field] ?? []).sort((a, b) => a - b)[0];
     return {
-      ...{ ...name, waiting: sum('waiting'), delayed: sum('delayed'), inWork: sum('inWork'), dead: sum('dead'), lost: sum('lost') },
-      ...{ waitingSince: first('waitingSince'), nextDueAt: first('nextDueAt'), partitions },
+      ...name,
+      waiting: sum('waiting'),
+      delayed: sum('delayed'),
+      inWork: sum('inWork'),
+      dead: sum('dead'),
+      lost: sum('lost'),
+      waitingSince: first('waitingSince'),
+      nextDueAt: first('nextDueAt'),
+      partitions,
       limits: limitsOf(response),
       ...skippedIn(partitions),
       workers: response.workers.map(({ memberId, clientId, host }) => ({ memberId, clientId, host })),
@@ -434,8 +441,18 @@ function partitionOf({ partition, description, error }: QueuePartitionResult): Q
   } = description ?? {};
   const outcomes = description?.health?.outcomes;
   return {
-    ...{ partition, waiting, delayed, inWork, dead, lost, waitingSince: waitingSinceMs, nextDueAt: nextDueMs },
-    ...{ startOffset, endOffset, problem: problem || undefined, error: error && fromWire(error) },
+    partition,
+    waiting,
+    delayed,
+    inWork,
+    dead,
+    lost,
+    waitingSince: waitingSinceMs,
+    nextDueAt: nextDueMs,
+    startOffset,
+    endOffset,
+    problem: problem || undefined,
+    error: error && fromWire(error),
     ...(description?.health && healthOf(description.health)),
     ...(description?.health?.jobIds && { jobIds: jobIdsOf(description.health.jobIds) }),
     outcomes: outcomes && { accepted: outcomes.accepted, failed: outcomes.failed },

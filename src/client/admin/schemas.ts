@@ -106,15 +106,13 @@ const versionOrLatest: OptionReader<number | 'latest'> = (value, name) => (value
 
 const optionReads: OptionReaders<SchemaOptions> = {
   ...callReads,
-  ...{
-    prefix: text,
-    deleted: flag,
-    version: versionOrLatest,
-    format: nonEmptyText,
-    subject: nonEmptyText,
-    normalize: flag,
-    permanent: flag,
-  },
+  prefix: text,
+  deleted: flag,
+  version: versionOrLatest,
+  format: nonEmptyText,
+  subject: nonEmptyText,
+  normalize: flag,
+  permanent: flag,
 };
 
 /**

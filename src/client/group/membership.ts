@@ -209,7 +209,11 @@ export class Membership {
     }
     const { instanceId, clientId, rack, rebalanceTimeoutMs, sessionTimeoutMs } = this.#options;
     const join = create(JoinGroupSchema, {
-      ...{ instanceId, clientId, rack, rebalanceTimeoutMs, sessionTimeoutMs },
+      instanceId,
+      clientId,
+      rack,
+      rebalanceTimeoutMs,
+      sessionTimeoutMs,
       groupId: this.#coordinator.group,
       memberId: this.memberId,
       memberEpoch: this.#epoch,

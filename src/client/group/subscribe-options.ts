@@ -107,7 +107,14 @@ export function checkSubscribe(observer: Pick<Observer, 'warnOnce'>, subscribed:
     if (value <= LIKE_SECONDS) warnIfLikelySeconds(observer, name, value);
   }
   return {
-    ...{ group, topics, from: from as NormalizedOffsetSpec, ack, commitIntervalMs, graceMs, onRebalance, signal: read.signal },
+    group,
+    topics,
+    from: from as NormalizedOffsetSpec,
+    ack,
+    commitIntervalMs,
+    graceMs,
+    onRebalance,
+    signal: read.signal,
     maxUnacknowledged: read.maxUnacknowledged,
     onAssignment: read.onAssignment,
     fetch: {

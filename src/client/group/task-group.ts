@@ -102,7 +102,10 @@ export class TaskGroup implements AsyncDisposable {
     this.#onClosed = onClosed;
     this.#onData = read.onData;
     this.#runs = new TaskRuns({
-      ...{ environment, log: observer.log, group, graceMs },
+      environment,
+      log: observer.log,
+      group,
+      graceMs,
       run: callback<TaskRunner>(run, 'The second argument of shareTasks'),
       mayStart: () => {
         // A process that was frozen may read an old assignment before its timer tells it that its session is over.
@@ -116,8 +119,16 @@ export class TaskGroup implements AsyncDisposable {
       cluster,
       new GroupCoordinator(cluster, group),
       {
-        ...{ topics: [], pattern: '', instanceId: '', rack: '', clientId, sessionTimeoutMs, rebalanceTimeoutMs: graceMs },
-        ...{ sharesTasks: true, userData: encode(NO_REPORT), assignor: (members) => assignTasks(this.#announced, members, place) },
+        topics: [],
+        pattern: '',
+        instanceId: '',
+        rack: '',
+        clientId,
+        sessionTimeoutMs,
+        rebalanceTimeoutMs: graceMs,
+        sharesTasks: true,
+        userData: encode(NO_REPORT),
+        assignor: (members) => assignTasks(this.#announced, members, place),
       },
       {
         assigned: ({ data }) => this.#assigned(data),

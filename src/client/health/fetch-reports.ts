@@ -161,7 +161,9 @@ function reportOf(response: HealthResponse, clockMs: number): BrokerReport {
     limitedBy: response.limitedBy || undefined,
     exposedListeners: response.exposedListeners,
     certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, problem }) => ({
-      ...{ subject, isAuthority, problem: problem || undefined },
+      subject,
+      isAuthority,
+      problem: problem || undefined,
       leftMs: Number(notAfterMs - response.clockMs),
     })),
   };

@@ -101,14 +101,23 @@ export function checkProcess(observer: Pick<Observer, 'warnOnce'>, options: Proc
       return value as SubscribedTopic;
     },
     to: readTopic,
-    ...{ ...memberReads, ...runs, ...writeReads, start, commitIntervalMs, transactionTimeoutMs, signal },
+    ...memberReads,
+    ...runs,
+    ...writeReads,
+    start,
+    commitIntervalMs,
+    transactionTimeoutMs,
+    signal,
   };
   const read = readOptions<ProcessOptions, 'from' | 'group'>(observer, 'process', options, reads, { required: ['from', 'group'] });
   // The subscription, the run and the producer validate their own options, so pass the original values.
   const given = (own: object) => Object.fromEntries(Object.keys(own).map((name) => [name, options[name as keyof ProcessOptions]]));
   const timeoutMs = read.transactionTimeoutMs ?? 10_000;
   return {
-    ...{ from: read.from, to: read.to, commitIntervalMs: read.commitIntervalMs ?? 100, signal: read.signal },
+    from: read.from,
+    to: read.to,
+    commitIntervalMs: read.commitIntervalMs ?? 100,
+    signal: read.signal,
     subscribe: { ...given(memberReads), group: read.group, from: options.start, isolation: 'read_committed' },
     run: given(runs),
     // The outbox limits the size of a transaction, and a record that arrives after the transaction timeout is useless.

@@ -80,7 +80,9 @@ function described<Shared extends typeof SINK | typeof SOURCE>(
   const { name, classes = [], doc, config, aliases = {}, check } = connector as StorageConnector<Settings>;
   const renamed = Object.entries(shared as Settings).map(([key, setting]) => [key, { ...setting, aliases: aliases[key] ?? [] }]);
   return {
-    ...{ name, classes, doc },
+    name,
+    classes,
+    doc,
     config: { ...config, ...Object.fromEntries(renamed) } as Shared,
     check: (given: object) => [...problems(given as never), ...(check?.(given as never) ?? [])],
   };

@@ -18,8 +18,11 @@ const structOf = (name: string, fields: Readonly<Record<string, Schema>>): Schem
 });
 const HEADERS: Schema = { type: 'array', items: structOf('Header', { key: { type: 'string' }, value: BYTES }) };
 const METADATA = structOf('Metadata', {
-  ...{ topic: { type: 'string' }, partition: { type: 'int32' } },
-  ...{ offset: { type: 'int64' }, timestamp: { type: 'int64' }, binary: { type: 'array', items: { type: 'string' } } },
+  topic: { type: 'string' },
+  partition: { type: 'int32' },
+  offset: { type: 'int64' },
+  timestamp: { type: 'int64' },
+  binary: { type: 'array', items: { type: 'string' } },
 });
 
 /** Wraps the records of one partition. A null has no schema, so it keeps that of the record before, and does not end a file. */
@@ -35,8 +38,10 @@ export class Envelopes {
     if ((keySchema ?? this.#key) !== this.#key || (valueSchema ?? this.#value) !== this.#value) this.#schema = undefined;
     [this.#key, this.#value] = [keySchema ?? this.#key, valueSchema ?? this.#value];
     this.#schema ??= structOf('Envelope', {
-      ...{ key: { ...this.#key, optional: true }, value: { ...this.#value, optional: true } },
-      ...{ headers: HEADERS, metadata: METADATA },
+      key: { ...this.#key, optional: true },
+      value: { ...this.#value, optional: true },
+      headers: HEADERS,
+      metadata: METADATA,
     });
     return { schema: this.#schema, value: row };
   }
@@ -65,7 +70,10 @@ export function unwrap({ schema, value: row }: Data): Omit<SourceRecord, 'topic'
   };
   const [key, value, timestamp] = [part('key'), part('value'), Number(metadata['timestamp'])];
   return {
-    ...{ keySchema: key.schema, key: key.value, valueSchema: value.schema, value: value.value },
+    keySchema: key.schema,
+    key: key.value,
+    valueSchema: value.schema,
+    value: value.value,
     headers: headers.map((header) => ({ key: String(header['key']), schema: BYTES, value: bytesOf(fieldOf(header, 'value')) })),
     timestamp: timestamp >= 0 ? timestamp : undefined,
   };

@@ -9,8 +9,10 @@ const textOf = byIdentity(identityOf);
 const fieldsOf = byIdentity(({ fields }: Schema) => new Map(fields?.map(({ name, schema }) => [name, schema])));
 /** The types that hold each value exactly. */
 const WIDER: Partial<Record<SchemaType, readonly SchemaType[]>> = {
-  ...{ int8: ['int16', 'int32', 'int64', 'float', 'double'], int16: ['int32', 'int64', 'float', 'double'] },
-  ...{ int32: ['int64', 'double'], float: ['double'] },
+  int8: ['int16', 'int32', 'int64', 'float', 'double'],
+  int16: ['int32', 'int64', 'float', 'double'],
+  int32: ['int64', 'double'],
+  float: ['double'],
 };
 
 export function isSameSchema(a: Schema, b: Schema): boolean {

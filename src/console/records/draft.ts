@@ -83,7 +83,9 @@ export function finished({ topic, partition, key, value, headers }: Draft): Draf
     part.original && !isUnchanged(part) ? [name] : [],
   );
   return {
-    ...{ topic: topic.trim(), partition, value },
+    topic: topic.trim(),
+    partition,
+    value,
     key: key.format === 'text' && key.text === '' && !isUnchanged(key) ? { ...key, format: 'none' } : key,
     headers: headers.filter((header) => (header.key !== '' || header.value !== '') && !stale.includes(header.key)),
   };

@@ -27,7 +27,10 @@ export function PartFields(props: PartProps) {
   const isNumber = isNumberFormat(format);
   const options = {
     ...(original?.format === 'same' && { same: `${formatNames[original.part.format]}, as it was` }),
-    ...{ text: 'Text', json: 'JSON', hex: 'Hex', [isNumber ? format : 'int64']: 'Number' },
+    text: 'Text',
+    json: 'JSON',
+    hex: 'Hex',
+    [isNumber ? format : 'int64']: 'Number',
     ...((schema !== undefined || format === 'schema') && { schema: 'Schema' }),
     none: 'None',
   };

@@ -56,7 +56,13 @@ function choicesOf(kind: FileKind | undefined, schemas: Schemas | undefined, cho
   const { type = kind?.type ?? LINES, items = kind?.content === 'events' ? 'events' : 'records' } = chosen;
   const isPlain = type === CSV ? kind?.content !== 'download' : isJsonType(type) && items === 'events';
   return {
-    ...{ type, items, keyColumn: '', skipLines: '', decimalMark: '', message: '', form: 'readable' },
+    type,
+    items,
+    keyColumn: '',
+    skipLines: '',
+    decimalMark: '',
+    message: '',
+    form: 'readable',
     keyFormat: isPlain && schemas?.key !== undefined ? 'schema' : '',
     // Plain JSON in a topic with a schema would break its consumers.
     hasSchema: isPlain && schemas?.value !== undefined,

@@ -28,7 +28,9 @@ type Row = Entry<TopicSummary> & Readonly<Record<Figure, number | undefined>> & 
 const quiet = (value: number | undefined, text: string) => (value ? text : h('span', { class: 'muted' }, text));
 
 const figure = (title: string, name: Figure, format: typeof count, isMinor: boolean): Column<Row> => ({
-  ...{ title, isMinor, isNumber: true },
+  title,
+  isMinor,
+  isNumber: true,
   value: (row) => row[name],
   cell: (row) => [
     name === 'producedBytes' && row.trend.length > 1 && h(Sparkline, { values: row.trend }),

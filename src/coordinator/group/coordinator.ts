@@ -130,21 +130,30 @@ export class GroupCoordinator implements Participant {
     this.activities = new GroupActivities(environment);
     this.#watch = new ImageWatch(environment);
     const adapter = new ClassicAdapter({
-      ...{ random: environment, wallClockMs: options.wallClockMs, metadata: () => options.metadata.image },
+      random: environment,
+      wallClockMs: options.wallClockMs,
+      metadata: () => options.metadata.image,
       refusesDowngrade: () => options.classic().refusesDowngrade === true,
       join: (join, connection) => this.join(join, connection),
       session: (groupId, memberId) => this.#sessionOf(groupId, memberId),
       decide: (groupId, decide) => this.#decide(groupId, decide),
     });
     this.classic = new ClassicGroups({
-      ...{ environment, log, wallClockMs: options.wallClockMs, settings: options.classic, adapter },
+      environment,
+      log,
+      wallClockMs: options.wallClockMs,
+      settings: options.classic,
+      adapter,
       newest: () => this.#runtime.newest,
       write: (records) => this.#write(records),
       confirmed: () => this.confirmed(),
       onRebalance: (groupId) => this.#runtime.newest.groups.has(groupId) && this.activities.preparing(groupId),
     });
     this.share = new ShareCoordinator({
-      ...{ environment, log, metadata: () => options.metadata.image, limitsOf: options.shareLimits },
+      environment,
+      log,
+      metadata: () => options.metadata.image,
+      limitsOf: options.shareLimits,
       image: () => this.#runtime.state,
       run: (operation) => this.run(operation),
       isTaken: ({ groups }, groupId) => groups.has(groupId) || this.classic.size(groupId) > 0,

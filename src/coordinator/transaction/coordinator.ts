@@ -96,8 +96,13 @@ export class TransactionCoordinator {
     const coordinator = new TransactionCoordinator(options);
     const { environment, log, checksum, failed } = options;
     coordinator.#loaded = await StateMachineRuntime.load({
-      ...{ name: `transactions-${options.partition}`, machine: transactionsMachine, store: undefined },
-      ...{ environment, logger: log, checksum, notLeader: 'NOT_COORDINATOR' },
+      name: `transactions-${options.partition}`,
+      machine: transactionsMachine,
+      store: undefined,
+      environment,
+      logger: log,
+      checksum,
+      notLeader: 'NOT_COORDINATOR',
       observer: {
         applied: ({ delta }) => coordinator.#follow(delta),
         restored: () => {},

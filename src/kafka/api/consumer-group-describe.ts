@@ -83,14 +83,15 @@ async function describedGroup(groupId: string, includesOperations: boolean, call
       );
     const { epoch, assignmentEpoch, assignor } = described.group;
     return {
-      ...{ errorCode: 0, errorMessage: null, groupId, groupState: stateOf(described) },
+      errorCode: 0,
+      errorMessage: null,
+      groupId,
+      groupState: stateOf(described),
       authorizedOperations: includesOperations ? authorizedOperations(call, 'group', groupId) : AUTHORIZED_OPERATIONS_OMITTED,
-      ...{
-        groupEpoch: epoch,
-        assignmentEpoch,
-        assignorName: assignor,
-        members: described.members.map((each) => viewOf(each, call)),
-      },
+      groupEpoch: epoch,
+      assignmentEpoch,
+      assignorName: assignor,
+      members: described.members.map((each) => viewOf(each, call)),
     };
   } catch (error) {
     const { errorCode, errorMessage } = groupError(broker, error);
@@ -101,9 +102,16 @@ async function describedGroup(groupId: string, includesOperations: boolean, call
 function viewOf({ member: known, isClassic, assigned }: DescribedGroup['members'][number], call: KafkaCall): Written<typeof member> {
   const { memberId, instanceId, rack, epoch, clientId, subscription, target } = known;
   return {
-    ...{ memberId, instanceId: instanceId || null, rackId: rack || null, memberEpoch: epoch, clientId, clientHost: hostOf(known) },
-    ...{ subscribedTopicNames: subscription.topics, subscribedTopicRegex: subscription.pattern },
-    ...{ assignment: assignmentOf(assigned, call), targetAssignment: assignmentOf(target, call) },
+    memberId,
+    instanceId: instanceId || null,
+    rackId: rack || null,
+    memberEpoch: epoch,
+    clientId,
+    clientHost: hostOf(known),
+    subscribedTopicNames: subscription.topics,
+    subscribedTopicRegex: subscription.pattern,
+    assignment: assignmentOf(assigned, call),
+    targetAssignment: assignmentOf(target, call),
     memberType: isClassic ? CLASSIC_MEMBER : CONSUMER_MEMBER,
   };
 }
@@ -113,7 +121,8 @@ function assignmentOf(partitions: Iterable<PartitionKey>, { operations }: KafkaC
   const topics = byNamedTopic(operations.broker.metadata.image, keyed);
   return {
     topicPartitions: topics.map(({ name, topicId, partitions: numbered }) => ({
-      ...{ topicId, topicName: name },
+      topicId,
+      topicName: name,
       partitions: numbered.map(([partition]) => partition),
     })),
   };

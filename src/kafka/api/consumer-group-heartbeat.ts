@@ -45,13 +45,16 @@ export const consumerGroupHeartbeat = defineApi({
     const memberId =
       requested.memberId === '' && call.version === 0 && memberEpoch === 0 ? heartbeatMembers.mintMemberId() : requested.memberId;
     const given = {
-      ...{ groupId, memberId, epoch: memberEpoch, instanceId: requested.instanceId ?? '', rack: requested.rackId ?? undefined },
+      groupId,
+      memberId,
+      epoch: memberEpoch,
+      instanceId: requested.instanceId ?? '',
+      rack: requested.rackId ?? undefined,
       rebalanceTimeoutMs: rebalanceTimeoutMs === UNCHANGED ? undefined : rebalanceTimeoutMs,
-      ...{ topics: requested.subscribedTopicNames ?? undefined, pattern: requested.subscribedTopicRegex ?? undefined },
-      ...{
-        assignor: requested.serverAssignor ?? undefined,
-        held: requested.topicPartitions === null ? undefined : ownedOf(requested.topicPartitions),
-      },
+      topics: requested.subscribedTopicNames ?? undefined,
+      pattern: requested.subscribedTopicRegex ?? undefined,
+      assignor: requested.serverAssignor ?? undefined,
+      held: requested.topicPartitions === null ? undefined : ownedOf(requested.topicPartitions),
     };
     const result = await heartbeatMembers.heartbeat(given, call);
     if (result === undefined) return { errorCode: 0, errorMessage: null, memberId, memberEpoch, heartbeatIntervalMs: 0, assignment: null };

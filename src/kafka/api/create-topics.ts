@@ -48,7 +48,9 @@ export const createTopics = defineApi({
     const byName = new Map(made.map((outcome) => [outcome.name, outcome]));
     return {
       topics: Array.from(byName.values(), ({ name, error, topicId, partitions, replicas, configs }) => ({
-        ...{ name, ...outcomeOf(error), topicId },
+        name,
+        ...outcomeOf(error),
+        topicId,
         ...(error === undefined && configs === undefined
           ? { topicConfigErrorCode: ErrorCodes.TOPIC_AUTHORIZATION_FAILED.code }
           : { numPartitions: partitions, replicationFactor: replicas, configs: configs?.map(configFieldsOf) }),

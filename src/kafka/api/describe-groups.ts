@@ -75,11 +75,18 @@ function viewOf(groupId: string, described: DescribedGroup): Written<typeof grou
   const isStable = classic?.phase === 'stable';
   const none = new Uint8Array();
   return {
-    ...{ errorCode: 0, groupId, groupState: stateOf(described), protocolType: protocolTypeOf(described) },
+    errorCode: 0,
+    groupId,
+    groupState: stateOf(described),
+    protocolType: protocolTypeOf(described),
     protocolData: isStable ? classic.protocol : '',
     members: (classic?.members ?? []).map(({ memberId, instanceId, clientId, host, metadata, assignment }) => ({
-      ...{ memberId, groupInstanceId: instanceId || null, clientId, clientHost: hostOf({ host }) },
-      ...{ memberMetadata: isStable ? metadata : none, memberAssignment: isStable ? assignment : none },
+      memberId,
+      groupInstanceId: instanceId || null,
+      clientId,
+      clientHost: hostOf({ host }),
+      memberMetadata: isStable ? metadata : none,
+      memberAssignment: isStable ? assignment : none,
     })),
   };
 }

@@ -30,7 +30,10 @@ export const describeLogDirs = defineApi({
     const shown = Array.from(byTopic, ([name, some]) => ({
       name,
       partitions: some.map(({ partition: partitionIndex, sizeBytes: partitionSize }) => ({
-        ...{ partitionIndex, partitionSize, offsetLag: 0, isFutureKey: false },
+        partitionIndex,
+        partitionSize,
+        offsetLag: 0,
+        isFutureKey: false,
       })),
     }));
     return { errorCode: NO_ERROR, results: [{ errorCode: NO_ERROR, logDir: path, topics: shown, totalBytes, usableBytes }] };

@@ -62,9 +62,13 @@ async function encoded(
   for await (const slice of slicesOf(producers, operations.broker.environment))
     all.add(
       slice.map(({ producerId, epoch, lastSequence, lastTimestampMs, currentTransactionStartOffset, lastSerial }) => ({
-        ...{ producerId, producerEpoch: epoch, lastSequence, lastTimestamp: lastTimestampMs },
+        producerId,
+        producerEpoch: epoch,
+        lastSequence,
+        lastTimestamp: lastTimestampMs,
         // Flotilla's markers store the serial in the field where Kafka stores the coordinator epoch.
-        ...{ coordinatorEpoch: lastSerial, currentTxnStartOffset: currentTransactionStartOffset },
+        coordinatorEpoch: lastSerial,
+        currentTxnStartOffset: currentTransactionStartOffset,
       })),
     );
   return all;

@@ -73,8 +73,13 @@ const none = { leaderId: 0, leaderEpoch: 0, highWatermark: 0, currentVoters: [],
 async function quorumOf(call: KafkaCall): Promise<Written<typeof response>> {
   const { leader, leaderEpoch, highWatermark, voters, observers } = await describe(call.operations, call);
   const known = {
-    ...{ partitionIndex: 0, errorCode: NO_ERROR, leaderId: leader, leaderEpoch, highWatermark },
-    ...{ currentVoters: voters.map(memberOf), observers: observers.map(memberOf) },
+    partitionIndex: 0,
+    errorCode: NO_ERROR,
+    leaderId: leader,
+    leaderEpoch,
+    highWatermark,
+    currentVoters: voters.map(memberOf),
+    observers: observers.map(memberOf),
   };
   const { image } = call.operations.broker.metadata;
   return {
@@ -88,7 +93,10 @@ type Member = Awaited<ReturnType<typeof describe>>['voters'][number];
 
 function memberOf({ brokerId, directoryId, logEndOffset, lastFetchMs, lastCaughtUpMs }: Member): Written<typeof member> {
   return {
-    ...{ replicaId: brokerId, replicaDirectoryId: directoryId, logEndOffset },
-    ...{ lastFetchTimestamp: lastFetchMs, lastCaughtUpTimestamp: lastCaughtUpMs },
+    replicaId: brokerId,
+    replicaDirectoryId: directoryId,
+    logEndOffset,
+    lastFetchTimestamp: lastFetchMs,
+    lastCaughtUpTimestamp: lastCaughtUpMs,
   };
 }

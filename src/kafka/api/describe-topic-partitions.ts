@@ -66,7 +66,10 @@ export const describeTopicPartitions = defineApi({
       const start = name === first?.topicName ? first.partitionIndex : 0;
       const shown = known.partitions.slice(start, start + left);
       topics.push({
-        ...{ errorCode: 0, name, topicId: known.topicId, isInternal: isInternal(name) },
+        errorCode: 0,
+        name,
+        topicId: known.topicId,
+        isInternal: isInternal(name),
         partitions: shown.map((each) => ({
           errorCode: 0,
           ...partitionView(each, { brokers: call.operations.broker.metadata.image.brokers, listener: call.caller.listener }),

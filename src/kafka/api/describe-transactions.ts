@@ -43,8 +43,13 @@ async function described(transactionalId: string, call: KafkaCall): Promise<Writ
     const unmarked = partitions.filter(({ awaitsMarker }) => state === 'ongoing' || awaitsMarker);
     const byTopic = Map.groupBy(unmarked, ({ topic }) => topic);
     return {
-      ...{ errorCode: NO_ERROR, transactionalId, transactionState: stateNames[state], producerId, producerEpoch: epoch },
-      ...{ transactionTimeoutMs: timeoutMs, transactionStartTimeMs: startedAtMs ?? -1 },
+      errorCode: NO_ERROR,
+      transactionalId,
+      transactionState: stateNames[state],
+      producerId,
+      producerEpoch: epoch,
+      transactionTimeoutMs: timeoutMs,
+      transactionStartTimeMs: startedAtMs ?? -1,
       topics: Array.from(byTopic, ([topic, all]) => ({ topic, partitions: all.map(({ partition }) => partition) })),
     };
   } catch (error) {

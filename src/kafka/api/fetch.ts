@@ -125,7 +125,8 @@ export const fetch = defineApi({
   refuse: (error, { topics }) => ({
     errorCode: fetchErrorOf(error),
     responses: topics.map(({ topic, topicId, partitions }) => ({
-      ...{ topic, topicId },
+      topic,
+      topicId,
       partitions: partitions.map(({ partition }) => failed(partition, fetchErrorOf(error))),
     })),
   }),

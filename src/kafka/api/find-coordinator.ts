@@ -49,7 +49,9 @@ export const findCoordinator = defineApi({
     return found(keyType, key, call);
   },
   refuse: ({ errorCode, errorMessage }, { coordinatorKeys }) => ({
-    ...{ errorCode, errorMessage, ...NOBODY },
+    errorCode,
+    errorMessage,
+    ...NOBODY,
     coordinators: coordinatorKeys.map((key) => ({ key, errorCode, errorMessage, ...NOBODY })),
   }),
 });

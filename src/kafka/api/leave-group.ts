@@ -27,7 +27,8 @@ export const leaveGroup = defineApi({
     const identities = leaving.map((member) => ({ memberId: member.memberId, instanceId: member.groupInstanceId ?? '' }));
     const departures = await classicGroups.leaveGroup({ groupId, members: identities }, call);
     const responseMembers = departures.map((gone) => ({
-      ...{ memberId: gone.memberId, groupInstanceId: gone.instanceId || null },
+      memberId: gone.memberId,
+      groupInstanceId: gone.instanceId || null,
       errorCode: gone.error === undefined ? 0 : groupError(broker, gone.error).errorCode,
     }));
     return { errorCode: call.version >= SEVERAL ? 0 : (responseMembers[0]?.errorCode ?? 0), members: responseMembers };

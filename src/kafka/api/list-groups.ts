@@ -24,8 +24,10 @@ export const listGroups = defineApi({
     const isWanted = [filterOf(statesFilter), filterOf(typesFilter)] as const;
     const [listed, shared] = await Promise.all([call.operations.groups.listGroups(call), call.operations.shareGroups.list(call)]);
     const ofConsumers = listed.map((each) => ({
-      ...{ groupId: each.group.groupId, protocolType: protocolTypeOf(each) },
-      ...{ groupState: stateOf(each), groupType: typeOf(each) },
+      groupId: each.group.groupId,
+      protocolType: protocolTypeOf(each),
+      groupState: stateOf(each),
+      groupType: typeOf(each),
     }));
     const ofQueues = shared.groups.map((each) => ({
       groupId: each.groupId,

@@ -118,7 +118,10 @@ function topicById(topicId: string, { operations: { broker }, caller }: KafkaCal
 
 function topicView({ name, topicId, partitions }: TopicImage, call: KafkaCall, includesOperations: boolean): TopicView {
   return {
-    ...{ errorCode: NO_ERROR, name, topicId, isInternal: isInternal(name) },
+    errorCode: NO_ERROR,
+    name,
+    topicId,
+    isInternal: isInternal(name),
     partitions: partitionsView(partitions, call),
     topicAuthorizedOperations: includesOperations ? authorizedOperations(call, 'topic', name) : AUTHORIZED_OPERATIONS_OMITTED,
   };

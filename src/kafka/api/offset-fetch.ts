@@ -111,7 +111,8 @@ async function topicsOf(
     }));
   const offsets = new Map(committed);
   return topics.map((topic) => ({
-    ...{ name: topic.name, topicId: topic.topicId },
+    name: topic.name,
+    topicId: topic.topicId,
     partitions: topic.partitionIndexes.map((index) => {
       const refusal = refused.get(topic);
       if (refusal !== undefined) return none(index, refusal);

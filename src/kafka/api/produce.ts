@@ -79,7 +79,8 @@ export const produce = defineApi({
   },
   refuse: (error, { topicData }) => ({
     responses: topicData.map(({ name, topicId, partitionData: all }) => ({
-      ...{ name, topicId },
+      name,
+      topicId,
       partitionResponses: all.map(({ index }) => failed(index, error)),
     })),
   }),

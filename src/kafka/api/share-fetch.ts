@@ -142,12 +142,11 @@ async function acquire({ requested, memberId, session }: Fetch, queues: readonly
   for (const queue of queues) if (!(queue instanceof FlotillaError)) session.attach(queue);
   const wantedBytes = Math.min(requested.maxBytes, memory?.room === 'short' ? SHORT_FETCH_BYTES : MAX_FETCH_BYTES);
   const results = await deliveries.acquire(queues, {
-    ...{
-      holder: memberId,
-      maxRecords: requested.maxRecords,
-      maxBytes: Math.max(1, readableBytes(broker.quotas, call.caller, wantedBytes)),
-    },
-    ...{ completesBatch: requested.shareAcquireMode === BATCH_OPTIMIZED, isolatesFailures: true },
+    holder: memberId,
+    maxRecords: requested.maxRecords,
+    maxBytes: Math.max(1, readableBytes(broker.quotas, call.caller, wantedBytes)),
+    completesBatch: requested.shareAcquireMode === BATCH_OPTIMIZED,
+    isolatesFailures: true,
   });
   let bytes = 0;
   for (const [at, delivery] of results.entries()) {
@@ -188,8 +187,11 @@ function viewOf(
   const [error, delivered] = delivery instanceof FlotillaError ? [delivery, undefined] : [undefined, delivery];
   const acknowledged = partitionError(call, leaders, acknowledgeError);
   return {
-    ...{ partitionIndex: partition, ...partitionError(call, leaders, error), records: delivered?.chunks ?? [] },
-    ...{ acknowledgeErrorCode: acknowledged.errorCode, acknowledgeErrorMessage: acknowledged.errorMessage },
+    partitionIndex: partition,
+    ...partitionError(call, leaders, error),
+    records: delivered?.chunks ?? [],
+    acknowledgeErrorCode: acknowledged.errorCode,
+    acknowledgeErrorMessage: acknowledged.errorMessage,
     acquiredRecords:
       delivered?.ranges.map(({ firstOffset, lastOffset, deliveries }) => ({ firstOffset, lastOffset, deliveryCount: deliveries })) ?? [],
   };

@@ -70,18 +70,21 @@ async function describedGroup(groupId: string, includesOperations: boolean, call
         `Group ${groupId} consumes topics that ${call.caller.principal} may not describe.`,
       );
     return {
-      ...{
-        errorCode: 0,
-        errorMessage: null,
-        groupId,
-        groupState: shareStateOf(found),
-        groupEpoch: epoch,
-        assignmentEpoch: epoch,
-        assignorName: ASSIGNOR,
-      },
+      errorCode: 0,
+      errorMessage: null,
+      groupId,
+      groupState: shareStateOf(found),
+      groupEpoch: epoch,
+      assignmentEpoch: epoch,
+      assignorName: ASSIGNOR,
       authorizedOperations: includesOperations ? authorizedOperations(call, 'group', groupId) : AUTHORIZED_OPERATIONS_OMITTED,
       members: members.map(({ member: { memberId, rack, clientId, host, topics }, assigned }) => ({
-        ...{ memberId, rackId: rack || null, memberEpoch: epoch, clientId, clientHost: hostOf({ host }), subscribedTopicNames: topics },
+        memberId,
+        rackId: rack || null,
+        memberEpoch: epoch,
+        clientId,
+        clientHost: hostOf({ host }),
+        subscribedTopicNames: topics,
         assignment: { topicPartitions: assigned.map(({ topicId, topic, partitions }) => ({ topicId, topicName: topic, partitions })) },
       })),
     };

@@ -33,8 +33,12 @@ export const syncGroup = defineApi({
     if (call.version >= NAMED_PROTOCOLS && (protocolType === null || protocolName === null))
       throw new FlotillaError('INCONSISTENT_GROUP_PROTOCOL', 'A member must send its protocol_type and protocol_name.');
     const sync = {
-      ...{ groupId, generation: generationId, memberId, instanceId: groupInstanceId ?? '' },
-      ...{ protocolType: protocolType ?? undefined, protocol: protocolName ?? undefined },
+      groupId,
+      generation: generationId,
+      memberId,
+      instanceId: groupInstanceId ?? '',
+      protocolType: protocolType ?? undefined,
+      protocol: protocolName ?? undefined,
       assignments: new Map(assignments.map((each) => [each.memberId, each.assignment])),
     };
     const synced = await call.operations.classicGroups.syncGroup(sync, call);

@@ -49,8 +49,13 @@ export async function commit(
     }),
   );
   const offsets = known.map(([{ committedOffset, committedLeaderEpoch, committedMetadata }, key]) => ({
-    ...{ key, offset: BigInt(Math.max(0, committedOffset)), leaderEpoch: committedLeaderEpoch, metadata: committedMetadata ?? '' },
-    ...{ acknowledged: [], rewind: true, forgets: committedOffset < 0 },
+    key,
+    offset: BigInt(Math.max(0, committedOffset)),
+    leaderEpoch: committedLeaderEpoch,
+    metadata: committedMetadata ?? '',
+    acknowledged: [],
+    rewind: true,
+    forgets: committedOffset < 0,
   }));
   const wanted = { groupId, memberId, instanceId: groupInstanceId ?? '', generation, offsets, retentionMs, transaction };
   const outcomes = offsets.length === 0 ? [] : await classicGroups.commitOffsets(wanted, call);
@@ -65,7 +70,8 @@ export function responseTo(
 ): CommitResponse {
   return {
     topics: topics.map((topic) => ({
-      ...{ name: topic.name, topicId: topic.topicId },
+      name: topic.name,
+      topicId: topic.topicId,
       partitions: topic.partitions.map((given) => ({ partitionIndex: given.partitionIndex, errorCode: codeOf(topic, given) })),
     })),
   };

@@ -85,7 +85,11 @@ export class Parser {
     if (type === undefined) throw new Refusal('INVALID_SCHEMA', `Flotilla cannot parse schemas of the type ${quoted(schemaType)}.`);
     const worker = length > MAX_LENGTH_ON_LOOP ? this.#worker : undefined;
     return ValidatedSchema.of({
-      ...{ format: await loadFormat(type), serial: ++lastValidated, source, length, work: (task) => this.work(task) },
+      format: await loadFormat(type),
+      serial: ++lastValidated,
+      source,
+      length,
+      work: (task) => this.work(task),
       worker: worker && { request: (request) => worker.request(request).catch(asRefusal) },
     });
   }

@@ -27,7 +27,10 @@ export function jsonOf({ topic, key, value, timestamp, window, headers }: CaseRe
   const object = (fields: Record<string, JsonNode | undefined>) =>
     new Map(Object.entries(fields).filter((entry): entry is [string, JsonNode] => entry[1] !== undefined));
   return object({
-    ...{ topic, key, value, timestamp: timestamp === undefined ? undefined : number(timestamp) },
+    topic,
+    key,
+    value,
+    timestamp: timestamp === undefined ? undefined : number(timestamp),
     window: window && object({ start: number(window.start), end: number(window.end), type: window.type }),
     headers: headers?.map((header) => object({ KEY: header.key, VALUE: header.value && toBase64(header.value) })),
   });

@@ -32,7 +32,10 @@ export async function statusesOf(
     const errors = failures.of(query).flatMap((failure) => failure.errors);
     const tasks = [...running.values()].flat().sort((a, b) => a.task.localeCompare(b.task, 'en', { numeric: true }));
     statuses.set(query, {
-      ...{ id, state: persistent.stateOf(query), workers, errors: errors.sort((a, b) => b.atMs - a.atMs).slice(0, MAX_ERRORS) },
+      id,
+      state: persistent.stateOf(query),
+      workers,
+      errors: errors.sort((a, b) => b.atMs - a.atMs).slice(0, MAX_ERRORS),
       ...sumsOf(tasks, ['lag', 'recordsPerSecond', 'records', 'failed', 'late', 'lost']),
       tasks: tasks.map((task) => queryTaskOf(task, application)),
     });

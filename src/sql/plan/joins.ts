@@ -50,7 +50,12 @@ export function planJoin(left: Relation, right: Relation, join: Join, planner: P
   const [movesLeft, movesRight, placement] = isForeign ? [false, false, left.placement] : movesOf(left, right, leftKeys, rightKeys);
   const spans = [left, right].flatMap((side) => (side.window && keepMsOf(side.step)) ?? []);
   const step: JoinStep = {
-    ...{ kind: 'join', name: planner.nameOf('join'), type: join.type, isForeign, window: left.window, within: withinOf(join) },
+    kind: 'join',
+    name: planner.nameOf('join'),
+    type: join.type,
+    isForeign,
+    window: left.window,
+    within: withinOf(join),
     left: joinSideOf(left, leftKeys, isOnKeys[0], movesLeft, convert),
     right: joinSideOf(right, rightKeys, isOnKeys[1], movesRight, convert),
     keepMs: spans.length === 0 ? undefined : Math.max(...spans),

@@ -23,7 +23,9 @@ function select(query: Query, dialect: Dialect, resolve: Resolve, isPersistent: 
   const tasks: (() => void)[] = [];
   let sources = 0;
   const selection = planSelect(query, {
-    ...{ dialect, isPersistent, later: (task) => void tasks.push(task) },
+    dialect,
+    isPersistent,
+    later: (task) => void tasks.push(task),
     resolve(item) {
       if (++sources > MAX_SOURCES) throw new SqlError(`A query can read at most ${MAX_SOURCES} sources.`, item);
       return resolve(item);

@@ -72,7 +72,10 @@ export function sourceRelation(
   const name = isTable ? planner.nameOf('table') : '';
   return {
     step: { kind: 'source', source, name, needed: isPruned ? needed : undefined, isPlaced: bytes !== undefined },
-    ...{ width: first + source.columns.length, fields: fieldsOf(source, alias, used), key, window: source.window },
+    width: first + source.columns.length,
+    fields: fieldsOf(source, alias, used),
+    key,
+    window: source.window,
     placement: bytes === undefined ? (isTable ? OWN_PLACEMENT : undefined) : { bytes, partitions },
   };
 }

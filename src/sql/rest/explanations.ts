@@ -18,8 +18,17 @@ import { planText, topologyText } from './plan-text.ts';
 import { fieldOf, type Watched, watched } from './shapes.ts';
 
 const NOT_RUNNING = {
-  ...{ id: '', state: null, ksqlHostQueryStatus: {}, queryErrors: [], overriddenProperties: {} },
-  ...{ windowType: null, fields: [], sources: [], sinks: [], executionPlan: '', topology: '' },
+  id: '',
+  state: null,
+  ksqlHostQueryStatus: {},
+  queryErrors: [],
+  overriddenProperties: {},
+  windowType: null,
+  fields: [],
+  sources: [],
+  sinks: [],
+  executionPlan: '',
+  topology: '',
 } as const;
 
 export async function explainQuery({ target }: StatementOf<'explainQuery'>, running: Running): Promise<Result> {
@@ -40,7 +49,11 @@ export async function explain({ statement }: StatementOf<'explain'>, { parts, ca
 export function persistentDescription({ id, statement, plan, status, isRedacted }: Watched): QueryDescription {
   const isPaused = status.state === 'PAUSED';
   return {
-    ...{ id, statementText: statement, queryType: 'PERSISTENT', state: status.state, overriddenProperties: plan.settings },
+    id,
+    statementText: statement,
+    queryType: 'PERSISTENT',
+    state: status.state,
+    overriddenProperties: plan.settings,
     ...streaming(plan),
     ...(isRedacted && { executionPlan: "The plan is hidden. It needs the right read on the query's sources.\n" }),
     ksqlHostQueryStatus: Object.fromEntries(status.workers.map((worker) => [worker.id, isPaused ? 'PAUSED' : worker.state])),

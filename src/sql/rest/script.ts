@@ -26,8 +26,18 @@ const CATCH_UP_MS = 5_000;
 const POLL_MS = 100;
 
 const RUNS: { readonly [Kind in Statement['kind']]?: (statement: StatementOf<Kind>, running: Running) => Promise<Result | undefined> } = {
-  ...{ show, describe, describeAll, describeFunction, explain, explainQuery, assertTopic, assertSchema, control },
-  ...{ createConnector, describeConnector, dropConnector },
+  show,
+  describe,
+  describeAll,
+  describeFunction,
+  explain,
+  explainQuery,
+  assertTopic,
+  assertSchema,
+  control,
+  createConnector,
+  describeConnector,
+  dropConnector,
 };
 /** These take as long as they say, or as their table needs. */
 const WITHOUT_DEADLINE: readonly Statement['kind'][] = ['assertTopic', 'assertSchema', 'delete'];
@@ -52,7 +62,8 @@ export async function runScript(context: RequestContext): Promise<RestAnswer> {
       if (isQuery) throw new SqlError('Send SELECT and PRINT to /query-stream or /query.', statement);
       const result = script.session.apply(statement) ? undefined : await run(statement, script, context);
       if (result === undefined) continue;
-      const entity = { ...{ '@type': result['@type'], statementText: statement.text }, ...result, warnings: result.warnings ?? [] };
+      const first = { '@type': result['@type'], statementText: statement.text };
+      const entity = { ...first, ...result, warnings: result.warnings ?? [] };
       chars += JSON.stringify(entity).length;
       entities.push(entity as Result);
     } catch (error) {

@@ -52,7 +52,10 @@ export function queryInfoOf({ id, statement, plan: { sink }, status }: Watched):
   const statusCount: Partial<Record<QueryState, number>> = {};
   for (const { state } of status.workers) statusCount[state] = (statusCount[state] ?? 0) + 1;
   return {
-    ...{ id, queryString: statement, queryType: 'PERSISTENT', state: status.state },
+    id,
+    queryString: statement,
+    queryType: 'PERSISTENT',
+    state: status.state,
     sinks: sink === undefined ? [] : [sink.name],
     sinkKafkaTopics: sink === undefined ? [] : [sink.topic],
     statusCount: status.workers.length === 0 || status.state === 'PAUSED' ? { [status.state]: 1 } : statusCount,

@@ -57,7 +57,11 @@ export async function descriptionsOf(
       timestamp: source.timestamp?.column ?? '',
       statement: source.statement,
       sourceConstraints: [...new Set(readers.map(({ target }) => target))].filter((name) => name !== source.name),
-      ...{ extended, partitions, replication: replicas, statistics: lines(statisticsOf), errorStats: lines(errorsOf) },
+      extended,
+      partitions,
+      replication: replicas,
+      statistics: lines(statisticsOf),
+      errorStats: lines(errorsOf),
     };
   });
 }

@@ -55,7 +55,9 @@ async function drop({ target, sourceKind, ifExists, deletesTopic }: StatementOf<
   if (deletesTopic) await topics.require('delete', topic);
   return {
     edits: [edits.source(name, null), ...(creator === undefined ? [] : [edits.query(creator.id, null)])],
-    ...{ commandId, message: `Source \`${name}\` (topic: ${topic}) was dropped.`, deletedTopic: deletesTopic ? topic : undefined },
+    commandId,
+    message: `Source \`${name}\` (topic: ${topic}) was dropped.`,
+    deletedTopic: deletesTopic ? topic : undefined,
   };
 }
 

@@ -40,8 +40,17 @@ export async function create(statement: StatementOf<'create'>, context: Context)
   const columns = [...key.columns, ...declared.filter(({ role }) => role !== 'key'), ...(value.isInferred ? value.columns : [])];
   checkColumns(columns, kind);
   const source: Source = {
-    ...{ name: target.name, kind, topic, columns, key: key.encoding, value: value.encoding, isReadOnly, statement: statement.text },
-    ...{ window: windowOf(properties), timestamp: timestampOf(properties, columns), owner: context.owner.principal },
+    name: target.name,
+    kind,
+    topic,
+    columns,
+    key: key.encoding,
+    value: value.encoding,
+    isReadOnly,
+    statement: statement.text,
+    window: windowOf(properties),
+    timestamp: timestampOf(properties, columns),
+    owner: context.owner.principal,
     declarer: context.owner,
   };
   if (source.window !== undefined && key.columns.length === 0) throw properties.refusal('WINDOW_TYPE', 'A window needs a key column.');

@@ -197,7 +197,12 @@ function sinkOf(
   if (statement.query.partitionBy[0]?.kind === 'null' && properties.has('KEY_FORMAT') && keyFormat.name !== 'NONE')
     throw properties.refusal('KEY_FORMAT', "PARTITION BY NULL removes the key. Leave KEY_FORMAT out, or set it to 'NONE'.");
   const sink: Source = {
-    ...{ name, kind: statement.sourceKind, columns, window, statement: statement.text, timestamp: timestampOf(properties, columns) },
+    name,
+    kind: statement.sourceKind,
+    columns,
+    window,
+    statement: statement.text,
+    timestamp: timestampOf(properties, columns),
     topic: properties.topic('KAFKA_TOPIC', (settings[TOPIC_PREFIX] ?? '') + name) as string,
     key: encodingOf(properties, 'key', keyFormat, keyCount, settings),
     value: encodingOf(properties, 'value', formatOf(properties, 'value', settings, first.value.format), valueCount, settings),

@@ -71,7 +71,9 @@ function foldingOf(aggregates: Aggregates, options: Folding['options'], argument
       }
     };
   return {
-    ...{ kind: 'aggregate', options, known: [] },
+    kind: 'aggregate',
+    options,
+    known: [],
     aggregatorOf(_, { store }) {
       const sequence = store.counter('sequence');
       return {

@@ -53,7 +53,12 @@ export class StreamJoin implements Operator {
   constructor(step: Step, shape: StreamJoinShape) {
     const { store } = step;
     const side = (input: 0 | 1, backMs: number, aheadMs: number, keepsUnmatched: boolean): Side => ({
-      ...{ input, backMs, aheadMs, keepsUnmatched, values: shape.values[input], items: parkedItems(shape.keys, shape.values[input]) },
+      input,
+      backMs,
+      aheadMs,
+      keepsUnmatched,
+      values: shape.values[input],
+      items: parkedItems(shape.keys, shape.values[input]),
       records: new Trees(store, String(input)),
       expiries: new TimeQueue(store, `expiries-${input}`),
       time: store.counter(`time-${input}`, -1),

@@ -112,7 +112,9 @@ export function instanceSettings(options: StartOptions | undefined): InstanceSet
     throw invalid(`url must be like 'http://10.0.0.5:3000/streams', not ${formatValue(url)}.`);
   const bytes = sizeOf(memory, 'memory', MIN_MEMORY_BYTES);
   return {
-    ...{ directory, url, standbys: countOf(standbys, 'standbys', 0) },
+    directory,
+    url,
+    standbys: countOf(standbys, 'standbys', 0),
     memory: {
       cache: bytes * 0.3,
       unsaved: bytes * 0.15,

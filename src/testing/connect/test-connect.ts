@@ -191,7 +191,11 @@ export class TestConnect implements AsyncDisposable {
     const platform = this.#platform(id, client, environment);
     const killed = new AbortController();
     const runtime = await ConnectRuntime.start({
-      ...{ client, environment, log: platform.log, sessionTimeoutMs: platform.sessionTimeoutMs, signal: this.#closing.signal },
+      client,
+      environment,
+      log: platform.log,
+      sessionTimeoutMs: platform.sessionTimeoutMs,
+      signal: this.#closing.signal,
       url: `http://worker-${id}:8083`,
       host: { run: (job, supervisor, signal) => runJob({ ...platform, killed: killed.signal }, job, supervisor, signal) },
       inspector: inspectorOf(platform),

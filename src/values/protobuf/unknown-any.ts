@@ -22,7 +22,9 @@ const WRAPPER_URL = `type.googleapis.com/${WRAPPER}`;
 
 /** The wrapper has the fields of an Any, but no special JSON form. */
 const wrapperFile = create(FileDescriptorProtoSchema, {
-  ...{ name: 'flotilla/internal/unknown_any.proto', package: 'flotilla.internal', syntax: 'proto3' },
+  name: 'flotilla/internal/unknown_any.proto',
+  package: 'flotilla.internal',
+  syntax: 'proto3',
   messageType: [{ name: 'UnknownAny', field: AnySchema.proto.field }],
 });
 const wrapperRegistry = createFileRegistry(wrapperFile, () => undefined);

@@ -24,7 +24,9 @@ export function shippedConnectors({ shipped }: PluginPlaces): ShippedConnector[]
   return names.sort().map((name) => ({
     dependencies: {},
     ...JSON.parse(readFileSync(join(shipped, name, 'connector.json'), 'utf8')),
-    ...{ name, version: RELEASE, file: join(shipped, name, IS_CLONE ? 'index.ts' : 'index.js') },
+    name,
+    version: RELEASE,
+    file: join(shipped, name, IS_CLONE ? 'index.ts' : 'index.js'),
   }));
 }
 

@@ -39,7 +39,10 @@ export class Peers {
     if (isPassed || isByCertificate) return false;
     const others = (await engine.workers(closing)).filter(({ id }) => id !== engine.workerId);
     const call: WorkerCall = {
-      ...{ method: 'POST', path: '/close-query', isRepeatable: false, signal: AbortSignal.any([closing, AbortSignal.timeout(CLOSE_MS)]) },
+      method: 'POST',
+      path: '/close-query',
+      isRepeatable: false,
+      signal: AbortSignal.any([closing, AbortSignal.timeout(CLOSE_MS)]),
       headers: { [PASSED_HEADER]: '1', [CALLER_HEADER]: encodeURIComponent(caller.principal), ...(authorization && { authorization }) },
       send: (request) => request.end(JSON.stringify({ queryId })),
     };

@@ -102,7 +102,12 @@ export class RunningSql {
     if (sockets !== undefined && head === undefined && !(CALLER_HEADER in request.headers)) throw sockets.needsSocket();
     const isSocket = sockets !== undefined && head !== undefined;
     const { status, headers, body, trailer } = await answer(this.#parts, {
-      ...{ method, path, search, caller, signal, accept: request.headers.accept ?? '' },
+      method,
+      path,
+      search,
+      caller,
+      signal,
+      accept: request.headers.accept ?? '',
       body: path.startsWith('/inserts-stream') ? '' : await exchange.text(),
       lines: (reading) => linesIn(exchange, reading),
       closeElsewhere: (id, closing) => this.#peers.closeQuery(this.engine, id, request, caller, closing),

@@ -37,7 +37,11 @@ const lz4: Codec = {
 
 export const NODE_CODECS: Codecs = {
   blocks: {
-    ...{ brotli, deflate, lz4, gzip: gzipCompression, zstd: zstdCompression },
+    brotli,
+    deflate,
+    lz4,
+    gzip: gzipCompression,
+    zstd: zstdCompression,
     snappy: { compress: (bytes) => compressSync(bytes), decompress: snappyCompression.decompress },
   },
   randomBytes: (count) => randomBytes(count),

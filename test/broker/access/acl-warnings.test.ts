@@ -5,8 +5,13 @@ import type { Acl } from '../../../src/security/acl.ts';
 import { LoginRig } from './login-rig.ts';
 
 const aclOf = (principal: string): Acl => ({
-  ...{ resourceType: 'topic', resourceName: 'orders', patternType: 'literal' },
-  ...{ principal, host: '*', operation: 'read', permission: 'allow' },
+  resourceType: 'topic',
+  resourceName: 'orders',
+  patternType: 'literal',
+  principal,
+  host: '*',
+  operation: 'read',
+  permission: 'allow',
 });
 
 it('the problems are found again when only the ACLs change, and when only the users change', async () => {

@@ -10,8 +10,13 @@ import { ManualEnvironment } from '../manual-environment.ts';
 const open = loadConfig({ set: ['node.id=1'] });
 const ann = { principal: 'User:ann', host: '10.0.0.1', clientId: 'shop', listener: 'CLIENT' };
 const acl: Acl = {
-  ...{ resourceType: 'topic', resourceName: 'or', patternType: 'prefixed' },
-  ...{ principal: 'User:ann', host: '*', operation: 'write', permission: 'allow' },
+  resourceType: 'topic',
+  resourceName: 'or',
+  patternType: 'prefixed',
+  principal: 'User:ann',
+  host: '*',
+  operation: 'write',
+  permission: 'allow',
 };
 const allowed = { allowed: true, reason: 'acl', acl } as const;
 const denied = { allowed: false, reason: 'no-match' } as const;

@@ -101,7 +101,10 @@ const produce = (subject: Subject) => ({
   topicData: [{ ...subject, partitionData: [{ index: 0, records: [batch(1)] }] }],
 });
 const fetch = ({ name: topic, topicId }: Subject) => ({
-  ...{ maxWaitMs: 0, minBytes: 0, maxBytes: 1000, isolationLevel: 0 },
+  maxWaitMs: 0,
+  minBytes: 0,
+  maxBytes: 1000,
+  isolationLevel: 0,
   topics: [{ topic, topicId, partitions: [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }] }],
 });
 const newTopic = ({ name }: Subject) => ({ timeoutMs, topics: [{ name, numPartitions: 1, replicationFactor: 1 }] });
@@ -112,7 +115,9 @@ const placedTopic = ({ name }: Subject) => ({
 const ofTopic = ({ name }: Subject) => ({ resources: [{ resourceType: 2, resourceName: name, configs: [] }] });
 const ofBroker = () => ({ resources: [{ resourceType: 4, resourceName: '1', configs: [] }] });
 const commit = ({ groupId, name, topicId }: Subject) => ({
-  ...{ groupId, generationIdOrMemberEpoch: -1, memberId: '' },
+  groupId,
+  generationIdOrMemberEpoch: -1,
+  memberId: '',
   topics: [{ name, topicId, partitions: [{ partitionIndex: 0, committedOffset: 1 }] }],
 });
 const offsetsOf = ({ groupId, name, topicId }: Subject) => {
@@ -178,7 +183,12 @@ const ofKafkaGroups = [
   kafka('Heartbeat', 'read group', ({ groupId }) => ({ groupId, ...member }), noMember),
   kafka('LeaveGroup', 'read group', ({ groupId }) => ({ groupId, members: [member] }), noMember),
   kafka('ConsumerGroupHeartbeat', 'read group, describe topic', ({ groupId, name }) => ({
-    ...{ groupId, memberId: 'one', memberEpoch: 0, rebalanceTimeoutMs: timeoutMs, subscribedTopicNames: [name], topicPartitions: [] },
+    groupId,
+    memberId: 'one',
+    memberEpoch: 0,
+    rebalanceTimeoutMs: timeoutMs,
+    subscribedTopicNames: [name],
+    topicPartitions: [],
   })),
   kafka('OffsetCommit', 'read group, read topic', commit, { version: 9 }),
   kafka('OffsetCommit', 'read group, read topic', commit, { byId }),
@@ -201,7 +211,9 @@ const ofKafkaTransactions = [
   kafka('FindCoordinator', 'describe transactional-id', ({ transactionalId }) => ({ keyType: 1, coordinatorKeys: [transactionalId] })),
   kafka('InitProducerId', 'write transactional-id', ({ transactionalId }) => ({ transactionalId, transactionTimeoutMs: 900_000 })),
   kafka('AddPartitionsToTxn', 'write transactional-id, write topic', ({ transactionalId, producerId, name }) => ({
-    ...{ v3AndBelowTransactionalId: transactionalId, v3AndBelowProducerId: producerId, v3AndBelowProducerEpoch: 0 },
+    v3AndBelowTransactionalId: transactionalId,
+    v3AndBelowProducerId: producerId,
+    v3AndBelowProducerEpoch: 0,
     v3AndBelowTopics: [{ name, partitions: [0] }],
   })),
   kafka('AddOffsetsToTxn', 'write transactional-id, read group', (subject) => ({ ...ownerOf(subject), groupId: subject.groupId })),
@@ -209,7 +221,9 @@ const ofKafkaTransactions = [
     'Produce',
     'write transactional-id, write topic',
     ({ transactionalId, producerId, name }) => ({
-      ...{ transactionalId, acks: -1, timeoutMs },
+      transactionalId,
+      acks: -1,
+      timeoutMs,
       topicData: [{ name, partitionData: [{ index: 0, records: [transactionalBatch(producerId, 0, 0)] }] }],
     }),
     { version: 12 },
@@ -284,8 +298,13 @@ const offsets = ({ groupId, bytes: topicId }: Subject) => ({ groupId, offsets: [
 const partitions = ({ groupId, bytes: topicId }: Subject) => ({ groupId, partitions: [{ topicId, partitions: [0] }] });
 const records = [{ value: new Uint8Array(1) }];
 const carolReads = {
-  ...{ resourceType: 'topic', resourceName: 'other', patternType: 'literal' },
-  ...{ principal: 'User:carol', host: '*', operation: 'read', permission: 'allow' },
+  resourceType: 'topic',
+  resourceName: 'other',
+  patternType: 'literal',
+  principal: 'User:carol',
+  host: '*',
+  operation: 'read',
+  permission: 'allow',
 };
 
 const ofData = [

@@ -49,8 +49,12 @@ describe('the proof of the secret', () => {
 
 describe('a certificate', () => {
   const config = configOf({
-    ...{ listeners: 'SSL://localhost:9093', 'ssl.keystore.location': 'broker.pem', 'ssl.truststore.location': 'ca.pem' },
-    ...{ 'ssl.client.auth': 'required', 'super.users': 'User:second', 'ssl.principal.mapping.rules': 'RULE:^CN=(.*)$/$1/' },
+    listeners: 'SSL://localhost:9093',
+    'ssl.keystore.location': 'broker.pem',
+    'ssl.truststore.location': 'ca.pem',
+    'ssl.client.auth': 'required',
+    'super.users': 'User:second',
+    'ssl.principal.mapping.rules': 'RULE:^CN=(.*)$/$1/',
   });
   const isBroker = (
     certificate: string | undefined,
@@ -75,7 +79,8 @@ describe('a certificate', () => {
 
 describe('the listener for an address', () => {
   const config = configOf({
-    ...{ listeners: 'OPEN://a:9092,SAFE://a:9093,VOTES://a:9094', 'inter.broker.listener.name': 'SAFE' },
+    listeners: 'OPEN://a:9092,SAFE://a:9093,VOTES://a:9094',
+    'inter.broker.listener.name': 'SAFE',
     'controller.quorum.voters': '1@a:9094,2@a:9194',
   });
   const registered = (...brokers: Record<string, string>[]) =>

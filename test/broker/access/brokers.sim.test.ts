@@ -112,8 +112,10 @@ describe('securing an open cluster', () => {
   const both = (id: number) => ({ ...LOGINS, listeners: `${open(id).listeners},SASL_PLAINTEXT://${hostOf(id)}:9093` });
   const moved = (id: number) => ({ ...both(id), ...voters(9093), 'inter.broker.listener.name': 'SASL_PLAINTEXT' });
   const shut = (id: number) => ({
-    ...{ ...moved(id), listeners: `SASL_PLAINTEXT://${hostOf(id)}:9093` },
-    ...{ 'authorizer.class.name': 'StandardAuthorizer', 'super.users': 'User:alice' },
+    ...moved(id),
+    listeners: `SASL_PLAINTEXT://${hostOf(id)}:9093`,
+    'authorizer.class.name': 'StandardAuthorizer',
+    'super.users': 'User:alice',
   });
 
   it('does not mistake a controller on another listener for a moved controller, which would fence all brokers', async () => {

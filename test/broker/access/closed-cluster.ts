@@ -36,7 +36,10 @@ export class ClosedCluster implements AsyncDisposable {
   constructor(brokers: number, settingsOf: (broker: number) => Settings, clientListener = false) {
     for (let id = 1; id <= brokers; id++) this.#settings.set(id, settingsOf(id));
     this.cluster = new SimCluster({
-      ...{ seed: 26, brokers, clientListener, log: this.#logger({}) },
+      seed: 26,
+      brokers,
+      clientListener,
+      log: this.#logger({}),
       settings: { 'flotilla.wal.file.bytes': '1MiB', 'offsets.topic.num.partitions': 1 },
       openTokenVerifier: async () => mockVerifier,
       settingsOf: (id) => this.#settings.get(id) ?? {},

@@ -20,7 +20,9 @@ export const BOB = { username: 'bob', password: 'builder', allowPlaintext: true 
 
 export const asBob: Call = {
   caller: { principal: 'User:bob', host: '10.0.0.2', clientId: '', listener: 'CLIENT' },
-  ...{ signal: undefined, timeoutMs: 0, forwarded: false },
+  signal: undefined,
+  timeoutMs: 0,
+  forwarded: false,
 };
 
 const GUARDED: Settings = {
@@ -38,8 +40,13 @@ export function aclOf(text: string): Acl {
   const [operation, resourceType, name = CLUSTER_NAME] = text.replace(/^deny /, '').split(' ');
   const isPrefix = /.\*$/.test(name);
   return {
-    ...{ principal: 'User:alice', host: '*', operation, resourceType, permission: text.startsWith('deny ') ? 'deny' : 'allow' },
-    ...{ resourceName: isPrefix ? name.slice(0, -1) : name, patternType: isPrefix ? 'prefixed' : 'literal' },
+    principal: 'User:alice',
+    host: '*',
+    operation,
+    resourceType,
+    permission: text.startsWith('deny ') ? 'deny' : 'allow',
+    resourceName: isPrefix ? name.slice(0, -1) : name,
+    patternType: isPrefix ? 'prefixed' : 'literal',
   } as Acl;
 }
 

@@ -85,8 +85,10 @@ async function withStoredUsers(settings: Settings) {
   for (const name of ['ann', 'ben']) await closed.settle(first.admin.users.set(name, 'secret'));
   await closed.settle(first.close());
   await closed.restart(1, {
-    ...{ 'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT', 'flotilla.cluster.secret': SECRET },
-    ...{ 'sasl.enabled.mechanisms': 'SCRAM-SHA-512', ...settings },
+    'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',
+    'flotilla.cluster.secret': SECRET,
+    'sasl.enabled.mechanisms': 'SCRAM-SHA-512',
+    ...settings,
   });
   await closed.ready(1);
   const served = await closed.settle(closed.cluster.machine(1).operations as Promise<BrokerOperations>);

@@ -110,7 +110,9 @@ describe('users', () => {
     const jaas = 'a.PlainLoginModule required username="admin" password="user_x=y" user_admin="a \\"b\\"" user_bob=\'c;\' user_none="";';
     const file = { 'listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config': 'a.ScramLoginModule required;' };
     const { listeners } = load({
-      ...{ ...sasl, ...file, 'sasl.enabled.mechanisms': 'PLAIN' },
+      ...sasl,
+      ...file,
+      'sasl.enabled.mechanisms': 'PLAIN',
       'listener.name.sasl_plaintext.plain.sasl.jaas.config': jaas,
     }).security;
     const users = Array.from(listeners.get('SASL_PLAINTEXT')?.sasl?.plainUsers ?? [], ([name, password]) => [name, password.reveal()]);

@@ -44,8 +44,14 @@ class Speaker implements Coordinator {
   static async open(partition: number): Promise<Speaker> {
     const observer = { applied: () => {}, restored: () => {}, activeChanged: () => {}, failed: () => {} };
     const runtime = await StateMachineRuntime.load({
-      ...{ name: `words-${partition}`, machine: words, store: undefined, observer, notLeader: 'NOT_COORDINATOR' },
-      ...{ environment: new ManualEnvironment(), logger: silentLogger, checksum: () => 0 },
+      name: `words-${partition}`,
+      machine: words,
+      store: undefined,
+      observer,
+      notLeader: 'NOT_COORDINATOR',
+      environment: new ManualEnvironment(),
+      logger: silentLogger,
+      checksum: () => 0,
     });
     return new Speaker(runtime);
   }
@@ -83,7 +89,9 @@ beforeEach(() => {
   opened = [];
   log = new FakeGroup();
   host = new CoordinatorHost({
-    ...{ topic: TOPIC, coordinated: 'speech', metadata },
+    topic: TOPIC,
+    coordinated: 'speech',
+    metadata,
     open: async (partition) => {
       const speaker = await Speaker.open(partition);
       opened.push(speaker);

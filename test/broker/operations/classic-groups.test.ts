@@ -35,9 +35,15 @@ beforeEach(async () => {
 });
 
 const first: ClassicJoinInput = {
-  ...{ groupId: 'g', memberId: '', instanceId: '', sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 60_000 },
-  ...{ protocolType: 'consumer', protocols: [{ name: 'range', metadata: consumerSubscription(['topic-1']) }] },
-  ...{ requireKnownMemberId: false, canSkipAssignment: false },
+  groupId: 'g',
+  memberId: '',
+  instanceId: '',
+  sessionTimeoutMs: 10_000,
+  rebalanceTimeoutMs: 60_000,
+  protocolType: 'consumer',
+  protocols: [{ name: 'range', metadata: consumerSubscription(['topic-1']) }],
+  requireKnownMemberId: false,
+  canSkipAssignment: false,
 };
 const codeOf = async (promise: Promise<unknown>) => {
   const seen = outcome(promise);
@@ -68,7 +74,9 @@ describe('a group of consumers', () => {
     const described = await groups.describeGroup('g', call);
     expect(described.members).toMatchObject([
       {
-        ...{ connected: true, assigned: [partitionKey(topicId, 0), key], revoked: [] },
+        connected: true,
+        assigned: [partitionKey(topicId, 0), key],
+        revoked: [],
         member: { memberId, clientId: 'billing-1', host: '10.0.0.1', epoch: 1, subscription: { topics: ['topic-1'], assignor: 'range' } },
       },
     ]);
@@ -172,7 +180,9 @@ test('below feature level 4, members get a retriable error, and the log says onc
   const log = { ...here.context.log, warn: (_event: string, fields: LogFields = {}) => void warned.push(fields) };
   const metadata = { ...here.context.metadata, image: { ...here.context.metadata.image, featureLevel: 3 } };
   classic = new ClassicGroupOperations({
-    ...{ context: { ...here.context, log, metadata } as typeof here.context, coordinators: here.coordinators, topic: {} as OffsetsTopic },
+    context: { ...here.context, log, metadata } as typeof here.context,
+    coordinators: here.coordinators,
+    topic: {} as OffsetsTopic,
   });
   await here.lead();
   for (let round = 0; round < 3; round++)

@@ -85,8 +85,11 @@ const state = async () => {
 describe('the coordinator of a group', () => {
   const leads = (brokerId: number, leaderEpoch: number) =>
     here.publish({
-      ...{ type: 'partitionLeader', topicId: here.context.metadata.image.topicIds.get(OFFSETS_TOPIC) as TopicId, partition: 0 },
-      ...{ leader: brokerId as BrokerId, leaderEpoch },
+      type: 'partitionLeader',
+      topicId: here.context.metadata.image.topicIds.get(OFFSETS_TOPIC) as TopicId,
+      partition: 0,
+      leader: brokerId as BrokerId,
+      leaderEpoch,
     });
 
   it('is found by any broker once the offsets topic exists, with its address on the caller’s listener', async () => {

@@ -11,7 +11,9 @@ await loadFormat('AVRO');
 
 export const anonymousCall: Call = {
   caller: { principal: 'User:ANONYMOUS', host: '10.0.0.9', clientId: '', listener: 'CLIENT' },
-  ...{ signal: undefined, timeoutMs: 0, forwarded: false },
+  signal: undefined,
+  timeoutMs: 0,
+  forwarded: false,
 };
 
 export function recordSchema(name: string, fields: object[] = [{ name: 'n', type: 'int' }]): { schema: string } {

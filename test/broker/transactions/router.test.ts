@@ -36,7 +36,9 @@ beforeEach(() => {
   image = { index: 10, featureLevel: TRANSACTIONS_LEVEL, topics, topicIds: new Map([[TRANSACTIONS_TOPIC, states]]) };
   peers = {};
   router = new TransactionRouter({
-    ...{ environment, log: silentLogger, metadata: { image } as unknown as MetadataView },
+    environment,
+    log: silentLogger,
+    metadata: { image } as unknown as MetadataView,
     partitions: { newerLeader: () => undefined } as unknown as Partitions,
     routes: { call: (broker, ask) => ask(peers[broker] as TransactionPeer) },
   });

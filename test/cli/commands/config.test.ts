@@ -81,7 +81,10 @@ describe('config', () => {
       'topic/orders: flush.ms=1 (topic), but it has no effect here. Everything is synced.\n',
     );
     expect((await flotilla(['config', 'get', 'topic/orders', '--json'], { cluster })).json).toContainEqual({
-      ...{ key: 'flush.ms', value: '1', source: 'topic', dynamic: true },
+      key: 'flush.ms',
+      value: '1',
+      source: 'topic',
+      dynamic: true,
       noEffect: 'Everything is synced.',
     });
     expect((await flotilla(['config', 'unset', 'topic/orders', 'flush.ms'], { cluster })).code).toBe(0);

@@ -9,8 +9,16 @@ const offset = (partition: number, committed: number, more: Partial<GroupOffset>
 };
 
 const member: GroupMember = {
-  ...{ memberId: '4f1e', instanceId: undefined, clientId: 'billing-1', host: '10.0.0.7:5000', rack: undefined, epoch: 3, connected: true },
-  ...{ topics: ['orders'], pattern: undefined, revoking: [] },
+  memberId: '4f1e',
+  instanceId: undefined,
+  clientId: 'billing-1',
+  host: '10.0.0.7:5000',
+  rack: undefined,
+  epoch: 3,
+  connected: true,
+  topics: ['orders'],
+  pattern: undefined,
+  revoking: [],
   assigned: [{ topic: 'orders', partition: 1 }],
   target: [{ topic: 'orders', partition: 1 }],
 };

@@ -68,7 +68,10 @@ describe('produce', () => {
       1,
       {
         error: {
-          ...{ code: 'MESSAGE_TOO_LARGE', retriable: false, line: 701, acknowledged: 700 },
+          code: 'MESSAGE_TOO_LARGE',
+          retriable: false,
+          line: 701,
+          acknowledged: 700,
           message: 'Line 701: It has 1,001 bytes. 700 records before it were acknowledged, and nothing after it was sent.',
         },
       },

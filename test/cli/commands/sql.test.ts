@@ -191,8 +191,17 @@ describe('other answers', () => {
   const field = { name: 'ID', schema: { type: 'DECIMAL' }, typeText: 'DECIMAL(4, 2)', type: 'KEY' };
   const source = { name: 'T', type: 'TABLE', topic: 't', keyFormat: 'KAFKA', valueFormat: 'JSON', statement: 'CREATE', fields: [field] };
   const query = {
-    ...{ id: 'Q', state: 'ERROR', sources: ['S', 'T'], sinks: [], fields: [], statementText: 'SELECT\n1', topology: '' },
-    ...{ executionPlan: 'A\n  B\n', ksqlHostQueryStatus: {}, overriddenProperties: {}, queryErrors: [{ errorMessage: 'Bad\x1b.' }] },
+    id: 'Q',
+    state: 'ERROR',
+    sources: ['S', 'T'],
+    sinks: [],
+    fields: [],
+    statementText: 'SELECT\n1',
+    topology: '',
+    executionPlan: 'A\n  B\n',
+    ksqlHostQueryStatus: {},
+    overriddenProperties: {},
+    queryErrors: [{ errorMessage: 'Bad\x1b.' }],
   };
   const job = { state: 'FAILED', worker_id: 'w:1' };
   const connector = { name: 'c', type: 'sink', connector: { state: 'RUNNING' }, tasks: [{ id: 0, ...job, trace: 'Error\n\tat x' }] };

@@ -11,8 +11,13 @@ const bytes = fc.oneof(
 );
 const name = fc.oneof(fc.constantFrom('a', 'b', '10', '9', '', '__proto__', 'constructor'), fc.string({ unit: 'binary', maxLength: 4 }));
 const records: fc.Arbitrary<ConsumerRecord> = fc.record({
-  ...{ topic: fc.constant('orders'), partition: fc.nat(9), offset: fc.nat(), timestamp: fc.constantFrom(0, 1_000, 1_790_000_000_123) },
-  ...{ key: bytes, value: bytes, headers: fc.array(fc.record({ key: name, value: bytes }), { maxLength: 4 }) },
+  topic: fc.constant('orders'),
+  partition: fc.nat(9),
+  offset: fc.nat(),
+  timestamp: fc.constantFrom(0, 1_000, 1_790_000_000_123),
+  key: bytes,
+  value: bytes,
+  headers: fc.array(fc.record({ key: name, value: bytes }), { maxLength: 4 }),
 });
 
 const parser = (options: Partial<ParseOptions> & LineOptions) =>

@@ -12,8 +12,14 @@ export type Sent = Partial<KsqlRequest & QueryRequest> & { readonly path: string
 export const CATALOG: SqlCatalog = {
   sources: [
     {
-      ...{ type: 'STREAM', name: 'ORDERS', topic: 'orders', keyFormat: 'KAFKA', valueFormat: 'JSON', format: 'JSON' },
-      ...{ isWindowed: false, statement: '' },
+      type: 'STREAM',
+      name: 'ORDERS',
+      topic: 'orders',
+      keyFormat: 'KAFKA',
+      valueFormat: 'JSON',
+      format: 'JSON',
+      isWindowed: false,
+      statement: '',
       columns: ['CUSTOMER', 'TOTAL', 'unit price'].map((name) => ({ name, type: 'STRING', role: 'value' })),
     },
   ],
@@ -21,8 +27,17 @@ export const CATALOG: SqlCatalog = {
   functions: [{ name: 'TO_BYTES', type: 'SCALAR', category: '', doc: '', signatures: [] }],
   queries: [
     {
-      ...{ id: 'CTAS_SPENT_1', statement: '', state: 'RUNNING', error: null, lag: 0, recordsPerSecond: 0, failed: 0 },
-      ...{ target: '', sources: [], readTopics: [], writtenTopics: [] },
+      id: 'CTAS_SPENT_1',
+      statement: '',
+      state: 'RUNNING',
+      error: null,
+      lag: 0,
+      recordsPerSecond: 0,
+      failed: 0,
+      target: '',
+      sources: [],
+      readTopics: [],
+      writtenTopics: [],
     },
   ],
   topics: ['orders', 'web-clicks', 'table', 'Payments'],

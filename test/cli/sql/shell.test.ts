@@ -33,7 +33,10 @@ async function shell({ columns = 80, rows = 24 } = {}) {
   /** What follows the greeting. */
   const shown = () => screen().replace(/^.*\n/, '');
   return {
-    ...{ code, shown, query: query.promise, history: new History(env).file },
+    code,
+    shown,
+    query: query.promise,
+    history: new History(env).file,
     type: (keys: string) => streams.stdin.write(keys),
     statements: () => sent.map(({ ksql, sql }) => ksql ?? sql),
     shows: (text: string) => expect.poll(shown, { interval: 5, timeout: 10_000 }).toContain(text),

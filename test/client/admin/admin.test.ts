@@ -100,7 +100,9 @@ const cases: Readonly<Record<string, Case>> = {
     call: (admin) => admin.alterTopicConfigs('orders', { set: { a: '1', b: '2' }, remove: ['c'] }),
     method: method.alterTopicConfigs,
     asks: {
-      ...{ name: 'orders', remove: ['c'], timeoutMs },
+      name: 'orders',
+      remove: ['c'],
+      timeoutMs,
       set: [
         { key: 'a', value: '1' },
         { key: 'b', value: '2' },
@@ -201,14 +203,24 @@ const cases: Readonly<Record<string, Case>> = {
         {
           ...topic.partitions[0],
           // An older broker sends neither of these.
-          ...{ lastStableOffset: 9, openTransactions: [] },
-          ...{ logStartOffset: 3, highWatermark: 9, sizeBytes: 500, inSync: [2], error: undefined },
+          lastStableOffset: 9,
+          openTransactions: [],
+          logStartOffset: 3,
+          highWatermark: 9,
+          sizeBytes: 500,
+          inSync: [2],
+          error: undefined,
           load: { producedBytes: 8, producedRecords: 0, fetchedBytes: 0, fetchedRecords: 0, leaderWeight: 0, hotKeys: [] },
         },
         {
           ...topic.partitions[1],
-          ...{ lastStableOffset: 0, openTransactions: [] },
-          ...{ logStartOffset: 0, highWatermark: 0, sizeBytes: 0, inSync: [], load: undefined },
+          lastStableOffset: 0,
+          openTransactions: [],
+          logStartOffset: 0,
+          highWatermark: 0,
+          sizeBytes: 0,
+          inSync: [],
+          load: undefined,
           error: expect.objectContaining({ code: 'NETWORK_EXCEPTION', message: 'gone' }) as unknown,
         },
       ],
@@ -219,12 +231,24 @@ const cases: Readonly<Record<string, Case>> = {
     method: method.describeCluster,
     asks: { timeoutMs },
     answer: {
-      ...{ clusterId: 'c', controllerId: 1, controllerEpoch: 4n, brokers: nodes, voters: [1, 2, 3], wantedControllers: [1, 2, 4] },
-      ...{ topics: [told], quorumRecovery: { brokerId: 1, atMs: 1_000n } },
+      clusterId: 'c',
+      controllerId: 1,
+      controllerEpoch: 4n,
+      brokers: nodes,
+      voters: [1, 2, 3],
+      wantedControllers: [1, 2, 4],
+      topics: [told],
+      quorumRecovery: { brokerId: 1, atMs: 1_000n },
     },
     result: {
-      ...{ clusterId: 'c', controllerId: 1, controllerEpoch: 4, brokers: infos, voters: [1, 2, 3], wantedControllers: [1, 2, 4] },
-      ...{ topics: [topic], quorumRecovery: { brokerId: 1, at: new Date(1_000) } },
+      clusterId: 'c',
+      controllerId: 1,
+      controllerEpoch: 4,
+      brokers: infos,
+      voters: [1, 2, 3],
+      wantedControllers: [1, 2, 4],
+      topics: [topic],
+      quorumRecovery: { brokerId: 1, at: new Date(1_000) },
     },
   }),
   'describes a cluster without a controller': given({
@@ -232,8 +256,14 @@ const cases: Readonly<Record<string, Case>> = {
     method: method.describeCluster,
     asks: { timeoutMs },
     result: {
-      ...{ clusterId: '', controllerId: undefined, controllerEpoch: 0, brokers: [], voters: [], wantedControllers: [] },
-      ...{ topics: [], quorumRecovery: undefined },
+      clusterId: '',
+      controllerId: undefined,
+      controllerEpoch: 0,
+      brokers: [],
+      voters: [],
+      wantedControllers: [],
+      topics: [],
+      quorumRecovery: undefined,
     },
   }),
   'transfers leadership': given({
@@ -274,7 +304,13 @@ const cases: Readonly<Record<string, Case>> = {
     },
     result: {
       configs: ['default', 'file', 'environment', 'command line', 'cluster', 'broker', 'topic', 'topic'].map((source, at) => ({
-        ...{ key: `${at + 1}`, source, value: undefined, sourceKey: undefined, dynamic: false, doc: '', problem: undefined },
+        key: `${at + 1}`,
+        source,
+        value: undefined,
+        sourceKey: undefined,
+        dynamic: false,
+        doc: '',
+        problem: undefined,
       })),
       brokerId: 2,
     },
@@ -523,7 +559,13 @@ describe('argument validation', () => {
 describe('Raft groups', () => {
   const voters = [1, 2, 3].map((id) => ({ replicaId: BigInt(id), brokerId: id }));
   const replica = (broker: number, partition: number) => ({
-    ...{ group: `orders/${partition}`, topicId, replicaId: BigInt(broker), membership: 1, role: 1, recoverable: true, nextOffset: 9n },
+    group: `orders/${partition}`,
+    topicId,
+    replicaId: BigInt(broker),
+    membership: 1,
+    role: 1,
+    recoverable: true,
+    nextOffset: 9n,
     configuration: { committed: true, voters },
   });
 

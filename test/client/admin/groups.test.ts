@@ -75,10 +75,19 @@ describe('a group description', () => {
     const { brokers, groups } = await open();
     const other = topicIdToBytes('cd'.repeat(16) as TopicId);
     brokers.answer(method.describeGroup, {
-      ...{ group: { groupId: 'g', state: GroupState.STABLE }, coordinator: 2, groupEpoch: 7, assignor: 'uniform' },
+      group: { groupId: 'g', state: GroupState.STABLE },
+      coordinator: 2,
+      groupEpoch: 7,
+      assignor: 'uniform',
       members: [
         {
-          ...{ memberId: 'm2', instanceId: 'i', clientId: 'c', host: 'h', rack: 'r', memberEpoch: 6, connected: true },
+          memberId: 'm2',
+          instanceId: 'i',
+          clientId: 'c',
+          host: 'h',
+          rack: 'r',
+          memberEpoch: 6,
+          connected: true,
           subscription: { topics: ['orders'], pattern: 'o.*' },
           assigned: [
             { topic: 'orders', partitions: [2, 0] },
@@ -98,12 +107,24 @@ describe('a group description', () => {
     const described = await brokers.settle(groups.describe('g'));
     const nobody = { instanceId: undefined, clientId: '', host: '', rack: undefined, epoch: 0, connected: false };
     expect(described).toEqual({
-      ...{ group: 'g', state: 'stable', protocolType: 'consumer', coordinator: 2, epoch: 7, assignor: 'uniform' },
+      group: 'g',
+      state: 'stable',
+      protocolType: 'consumer',
+      coordinator: 2,
+      epoch: 7,
+      assignor: 'uniform',
       members: [
         { memberId: 'm1', ...nobody, topics: [], pattern: undefined, assigned: [], revoking: [], target: [] },
         {
-          ...{ memberId: 'm2', instanceId: 'i', clientId: 'c', host: 'h', rack: 'r', epoch: 6, connected: true },
-          ...{ topics: ['orders'], pattern: 'o.*' },
+          memberId: 'm2',
+          instanceId: 'i',
+          clientId: 'c',
+          host: 'h',
+          rack: 'r',
+          epoch: 6,
+          connected: true,
+          topics: ['orders'],
+          pattern: 'o.*',
           assigned: [
             { topic: 'bills', partition: 1 },
             { topic: 'orders', partition: 0 },

@@ -175,16 +175,15 @@ it('accepts loosely typed input that is unambiguous', async () => {
   expect(
     await request(admin.createTopic({ name: 'u', configs: { 'retention.ms': 5, preallocate: false } }, { validateOnly: true })),
   ).toMatchObject({
-    ...{
-      validateOnly: true,
-      configs: [
-        { key: 'retention.ms', value: '5' },
-        { key: 'preallocate', value: 'false' },
-      ],
-    },
+    validateOnly: true,
+    configs: [
+      { key: 'retention.ms', value: '5' },
+      { key: 'preallocate', value: 'false' },
+    ],
   });
   expect(await request(admin.alterTopicConfigs('t', { remove: 'retention.ms' }, { validateOnly: true }))).toMatchObject({
-    ...{ validateOnly: true, remove: ['retention.ms'] },
+    validateOnly: true,
+    remove: ['retention.ms'],
   });
   expect(await request(admin.deleteRecords([{ ...place, before: { time: new Date(5) } }]))).toMatchObject({ beforeOffset: '7' });
   expect(await request(admin.deleteRecords([{ ...place, before: 'latest' }]))).toMatchObject({ beforeOffset: '-1' });

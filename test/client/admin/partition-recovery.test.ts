@@ -138,7 +138,10 @@ describe('a recovery', () => {
     const plan = planFor(group({ ...leaderless, replicas: [replica(1)], silent: away, generation: 3 }));
     const numbers = { replicaId: 11n, endOffset: 99n, lastTerm: 4n, term: 4n, generation: 3 };
     expect(recoveryToWire(plan, false)).toEqual({
-      ...{ topic: 'orders', topicId: new Uint8Array(16).fill(0xaa), partition: 0, force: false },
+      topic: 'orders',
+      topicId: new Uint8Array(16).fill(0xaa),
+      partition: 0,
+      force: false,
       ...numbers,
     });
   });

@@ -30,7 +30,8 @@ beforeEach(async () => {
     brokers: [1, 2, 3].map((brokerId) => ({ brokerId, address: `b${brokerId}:9400` })),
     topics: [
       {
-        ...{ name: 't', topicId },
+        name: 't',
+        topicId,
         partitions: [0, 1].map((partition) => ({ partition, leader: leader.broker, leaderEpoch: leader.epoch, replicas: [1, 2, 3] })),
       },
     ],
@@ -445,7 +446,12 @@ describe('an out-of-range position', () => {
     const { next } = await reading({ from: { offset: 200 } });
     outOfRange();
     expect(await failed(next)).toMatchObject({
-      ...{ code: 'OFFSET_OUT_OF_RANGE', topic: 't', partition: 0, offset: 200, start: 0, end: 100 },
+      code: 'OFFSET_OUT_OF_RANGE',
+      topic: 't',
+      partition: 0,
+      offset: 200,
+      start: 0,
+      end: 100,
       message: "t-0 has offsets 0 to 100, not 200. Call seek(), or set onOutOfRange to 'beginning' or 'end'.",
     });
   });

@@ -21,7 +21,8 @@ beforeEach(async () => {
     topics: topics
       .filter((name) => name === 't')
       .map((name) => ({
-        ...{ name, topicId: new Uint8Array(16).fill(1) },
+        name,
+        topicId: new Uint8Array(16).fill(1),
         partitions: leaders.map((leader, partition) => ({ partition, leader, leaderEpoch: 5, replicas: [1, 2, 3] })),
       })),
   }));
@@ -33,7 +34,9 @@ beforeEach(async () => {
 });
 
 const refused = (code: ErrorCode, leader?: number) => ({
-  ...{ code: ErrorCodes[code].code, message: `${code}!`, retriable: ErrorCodes[code].retriable },
+  code: ErrorCodes[code].code,
+  message: `${code}!`,
+  retriable: ErrorCodes[code].retriable,
   ...(leader !== undefined && { leader: { brokerId: leader, address: `b${leader}:9400`, leaderEpoch: 6 } }),
 });
 const list = (at: 'beginning' | 'end' | { time: number }, partitions: number[], options?: Parameters<typeof client.admin.listOffsets>[1]) =>

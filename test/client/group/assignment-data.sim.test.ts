@@ -20,7 +20,10 @@ async function start(brokers = 1) {
   const seen: string[] = [];
   const join = (options: Partial<SubscribeOptions> = {}) =>
     client.subscribe('orders', {
-      ...{ group: 'g', assignor: appending, userData: bytesOf('a'), ...options },
+      group: 'g',
+      assignor: appending,
+      userData: bytesOf('a'),
+      ...options,
       onAssignment: ({ partitions, data }) => void seen.push(`${partitions.length} ${textOf(data)}`),
     });
   return { cluster, client, join, seen, sees: (text: string) => cluster.until(() => expect(seen.at(-1)).toBe(text)) };

@@ -67,7 +67,9 @@ const assign = (revision: number, topics: Partial<Record<'t' | 'u', number[]>>, 
 const refuse = (code: ErrorCode, leader?: number) =>
   stream().say({
     error: {
-      ...{ code: ErrorCodes[code].code, message: `${code}!`, retriable: ErrorCodes[code].retriable },
+      code: ErrorCodes[code].code,
+      message: `${code}!`,
+      retriable: ErrorCodes[code].retriable,
       ...(leader !== undefined && { leader: { brokerId: leader, address: `b${leader}:9400` } }),
     },
   });
@@ -99,16 +101,14 @@ describe('a member', () => {
     expect(sent()[0]).toMatchObject({
       sequence: 1,
       join: {
-        ...{
-          groupId: 'g',
-          memberEpoch: 0,
-          rack: 'r',
-          clientId: 'c',
-          instanceId: 'i',
-          rebalanceTimeoutMs: 25_000,
-          sessionTimeoutMs: 7_000,
-          held: [],
-        },
+        groupId: 'g',
+        memberEpoch: 0,
+        rack: 'r',
+        clientId: 'c',
+        instanceId: 'i',
+        rebalanceTimeoutMs: 25_000,
+        sessionTimeoutMs: 7_000,
+        held: [],
         subscription: { topics: ['t', 'u'], pattern: 'x.*', assignor: 'range', userData: Uint8Array.of(1) },
       },
     });

@@ -20,8 +20,18 @@ describe('a report', () => {
   it('contains everything that a broker reports about itself, without requesting its replicas', async () => {
     const brokers = new ScriptedBrokers(1);
     brokers.answer(method.health, {
-      ...{ brokerId: 1, incarnation: 4n, release: '1.2.0', minFeatureLevel: 1, maxFeatureLevel: 5, featureLevel: 3, metadataIndex: 70n },
-      ...{ controllerId: 2, controllers: [1, 2, 3], quorumRecoveredOn: 3, notReady: ['it starts'], troubleCount: 6 },
+      brokerId: 1,
+      incarnation: 4n,
+      release: '1.2.0',
+      minFeatureLevel: 1,
+      maxFeatureLevel: 5,
+      featureLevel: 3,
+      metadataIndex: 70n,
+      controllerId: 2,
+      controllers: [1, 2, 3],
+      quorumRecoveredOn: 3,
+      notReady: ['it starts'],
+      troubleCount: 6,
       brokers: [{ brokerId: 1, alive: true, state: 'draining' }],
       disk: { freeBytes: 5n, totalBytes: 9n, watermarkBytes: 2n, room: DiskRoom.AMPLE },
       scrub: { running: true, segments: 7, segmentsDone: 3 },
@@ -33,14 +43,24 @@ describe('a report', () => {
     const [answer] = await brokers.settle(admin.brokerReports());
     expect(answer).toMatchObject({ brokerId: 1, address: 'b1:9400', rack: undefined, alive: true });
     expect(answer?.told).toMatchObject({
-      ...{ release: '1.2.0', incarnation: 4, features: { min: 1, max: 5 }, featureLevel: 3, metadataIndex: 70 },
-      ...{ controllerId: 2, controllers: [1, 2, 3], quorumRecoveredOn: 3, notReady: ['it starts'], troubleCount: 6 },
+      release: '1.2.0',
+      incarnation: 4,
+      features: { min: 1, max: 5 },
+      featureLevel: 3,
+      metadataIndex: 70,
+      controllerId: 2,
+      controllers: [1, 2, 3],
+      quorumRecoveredOn: 3,
+      notReady: ['it starts'],
+      troubleCount: 6,
       brokers: [{ brokerId: 1, alive: true, state: 'draining' }],
       disk: { freeBytes: 5, totalBytes: 9, watermarkBytes: 2, room: 'ample' },
       scrub: { running: true, segments: 7, segmentsDone: 3 },
       // A kind that only a newer release knows counts as `failed`.
       troubles: ['opening', 'failed', 'quarantined', 'damaged', 'on-probation', 'failed'].map((kind, at) => ({
-        ...{ group: `t/${at + 1}`, kind, detail: 'why' },
+        group: `t/${at + 1}`,
+        kind,
+        detail: 'why',
       })),
       clockAheadMs: 10_000,
     });
@@ -68,7 +88,10 @@ describe('a report', () => {
 
   it('is an error for a broker that fails, has the wrong id or has no address', async () => {
     const nodes = [1, 2, 3, 4].map((brokerId) => ({
-      ...{ brokerId, address: brokerId === 4 ? '' : `b${brokerId}:9400`, rack: brokerId === 1 ? 'a' : '', alive: true },
+      brokerId,
+      address: brokerId === 4 ? '' : `b${brokerId}:9400`,
+      rack: brokerId === 1 ? 'a' : '',
+      alive: true,
     }));
     const brokers = new ScriptedBrokers(4, { brokers: nodes.reverse() });
     brokers.answer(method.health, (_request, broker) => (broker === 2 ? { error: refusal('STORAGE_ERROR', 'its disk') } : { brokerId: 1 }));
@@ -117,11 +140,16 @@ describe('the health of a cluster', () => {
     const busy = { producedBytes: 9e6, producedRecords: 9_000, hotKeys: [{ key: new Uint8Array([65]), keyBytes: 1, share: 0.5 }] };
     brokers.answer(method.listReassignments, { partitions: [{ topic: 'orders', partition: 3, replicas: [1, 2, 3], target: [1, 2, 4] }] });
     brokers.answer(method.health, (_request, broker) => ({
-      ...{ brokerId: broker, featureLevel: 1, maxFeatureLevel: 1, controllers: [1, 2, 3] },
+      brokerId: broker,
+      featureLevel: 1,
+      maxFeatureLevel: 1,
+      controllers: [1, 2, 3],
       topics: [
         { topicId: topicIdToBytes(METADATA_TOPIC_ID), partitions: [0], leaders: [1] },
         {
-          ...{ topicId, partitions: [0, 1, 2, 3], leaders: [1, 0, 2, 1] },
+          topicId,
+          partitions: [0, 1, 2, 3],
+          leaders: [1, 0, 2, 1],
           lagging:
             broker === 1 ? [{ partition: 0, brokers: [3] }] : broker === 2 ? [{ partition: 2, brokers: [1, 3], refusesRecords: true }] : [],
         },
@@ -134,7 +162,10 @@ describe('the health of a cluster', () => {
     const { admin } = await brokers.client();
     const health = await brokers.settle(admin.clusterHealth());
     expect(health).toMatchObject({
-      ...{ clusterId: 'c'.repeat(32), controllerId: 1, topics: 1, status: 'unavailable' },
+      clusterId: 'c'.repeat(32),
+      controllerId: 1,
+      topics: 1,
+      status: 'unavailable',
       partitions: { total: 4, whole: 1, 'under-replicated': 1, leaderless: 1, refusing: 1 },
     });
     expect(health.findings.map(({ kind, named }) => [kind, named[0]])).toEqual([
@@ -248,15 +279,29 @@ describe('a scrub', () => {
       if (broker === 2) return { error: refusal('STORAGE_ERROR', 'its disk') };
       if (broker === 3) throw new FlotillaError('REQUEST_TIMED_OUT', 'it hangs');
       return {
-        ...{ pass: 2, running: true, segments: 9, segmentsDone: 4, bytesDone: 77n, entriesDamaged: 3n, entriesRepaired: 1n },
+        pass: 2,
+        running: true,
+        segments: 9,
+        segmentsDone: 4,
+        bytesDone: 77n,
+        entriesDamaged: 3n,
+        entriesRepaired: 1n,
         findings: [{ ...finding, position: 512n }],
       };
     });
     const { admin } = await brokers.client();
     const [one, ...others] = await brokers.settle(admin.scrub({ now: true }));
     expect(one).toEqual({
-      ...{ brokerId: 1, error: undefined, pass: 2, running: true, segments: 9, segmentsDone: 4, bytesDone: 77 },
-      ...{ entriesDamaged: 3, entriesRepaired: 1, findings: [{ ...finding, position: 512 }] },
+      brokerId: 1,
+      error: undefined,
+      pass: 2,
+      running: true,
+      segments: 9,
+      segmentsDone: 4,
+      bytesDone: 77,
+      entriesDamaged: 3,
+      entriesRepaired: 1,
+      findings: [{ ...finding, position: 512 }],
     });
     const nothing = {
       pass: 0,
@@ -290,10 +335,30 @@ it('a Raft group description contains everything that its replicas report', asyn
     pendingDiskBytes: 44n,
     replicas: [
       {
-        ...{ group: 'orders/0', topicId, generation: 2, replicaId: 11n, membership: RaftMembership.VOTER, role: RaftRole.LEADER, term: 6n },
-        ...{ leaderReplicaId: 11n, leaderBrokerId: 1, ready: true, commitIndex: 18n, appliedIndex: 17n, lastIndex: 20n, lastTerm: 5n },
-        ...{ recoverable: true, durableIndex: 19n, firstReplicableIndex: 3n, nextOffset: 90n, quiesced: true, inSync: [1] },
-        ...{ divergedIndex: 0n, cleanedTo: 8n, tombstoneFloor: 7n, lastSnapshot: { index: 2n, offset: 1n, bytes: 500n } },
+        group: 'orders/0',
+        topicId,
+        generation: 2,
+        replicaId: 11n,
+        membership: RaftMembership.VOTER,
+        role: RaftRole.LEADER,
+        term: 6n,
+        leaderReplicaId: 11n,
+        leaderBrokerId: 1,
+        ready: true,
+        commitIndex: 18n,
+        appliedIndex: 17n,
+        lastIndex: 20n,
+        lastTerm: 5n,
+        recoverable: true,
+        durableIndex: 19n,
+        firstReplicableIndex: 3n,
+        nextOffset: 90n,
+        quiesced: true,
+        inSync: [1],
+        divergedIndex: 0n,
+        cleanedTo: 8n,
+        tombstoneFloor: 7n,
+        lastSnapshot: { index: 2n, offset: 1n, bytes: 500n },
         configuration: { index: 4n, committed: true, ageMs: 1_500n, voters: [voter], outgoing: [voter], learners: [voter] },
         followers: [
           { ...follower, membership: RaftMembership.OUTGOING, state: RaftProgress.REPLICATE },
@@ -321,11 +386,32 @@ it('a Raft group description contains everything that its replicas report', asyn
   });
   expect(group.replicas).toEqual([
     {
-      ...{ brokerId: 1, replicaId: 11, notOpen: undefined, membership: 'voter', role: 'leader', term: 6 },
-      ...{ leader: { brokerId: 1, replicaId: 11 }, ready: true, commitIndex: 18, appliedIndex: 17, lastIndex: 20, lastTerm: 5 },
-      ...{ recoverable: true, durableIndex: 19, firstReplicableIndex: 3, nextOffset: 90, quiesced: true, inSync: [1] },
-      ...{ divergedIndex: 0, cleanedTo: 8, tombstoneFloor: 7, lastSnapshot: { index: 2, offset: 1, bytes: 500 } },
-      ...{ quarantined: undefined, damage: undefined, onProbation: false, pendingDiskBytes: 44 },
+      brokerId: 1,
+      replicaId: 11,
+      notOpen: undefined,
+      membership: 'voter',
+      role: 'leader',
+      term: 6,
+      leader: { brokerId: 1, replicaId: 11 },
+      ready: true,
+      commitIndex: 18,
+      appliedIndex: 17,
+      lastIndex: 20,
+      lastTerm: 5,
+      recoverable: true,
+      durableIndex: 19,
+      firstReplicableIndex: 3,
+      nextOffset: 90,
+      quiesced: true,
+      inSync: [1],
+      divergedIndex: 0,
+      cleanedTo: 8,
+      tombstoneFloor: 7,
+      lastSnapshot: { index: 2, offset: 1, bytes: 500 },
+      quarantined: undefined,
+      damage: undefined,
+      onProbation: false,
+      pendingDiskBytes: 44,
       configuration: { index: 4, committed: true, joint: true, ageMs: 1_500, voters: [read], outgoing: [read], learners: [read] },
       followers: [
         { ...seen, membership: 'outgoing', state: 'replicate' },

@@ -5,7 +5,10 @@ import { cluster } from './fixtures.ts';
 
 const DAY_MS = 86_400_000;
 const certificate = (more: Partial<CertificateReport>): CertificateReport => ({
-  ...{ subject: 'CN=broker-2', leftMs: 300 * DAY_MS, isAuthority: false, problem: undefined },
+  subject: 'CN=broker-2',
+  leftMs: 300 * DAY_MS,
+  isAuthority: false,
+  problem: undefined,
   ...more,
 });
 

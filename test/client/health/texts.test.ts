@@ -226,7 +226,10 @@ describe('a broker that an operator took out of service', () => {
       expect(health.status).toBe('healthy');
       expect(health.findings).toHaveLength(3);
       expect(health.findings[0]).toMatchObject({
-        ...{ kind: `broker-${state}`, message: `Broker 1 is ${state}. It still has 1 leadership and 3 replicas.`, named: ['1'], count: 1 },
+        kind: `broker-${state}`,
+        message: `Broker 1 is ${state}. It still has 1 leadership and 3 replicas.`,
+        named: ['1'],
+        count: 1,
         mend: 'To make it active again, run `flotilla broker undrain 1`.',
       });
       expect(health.brokers.map((broker) => broker.state)).toEqual([state, state, state]);
@@ -297,12 +300,13 @@ describe('thresholds', () => {
     expect(has('controllers-even', controllers(1))).toBe(false);
     expect(has('controllers-even', controllers())).toBe(false);
     expect(found('controllers-even', controllers(1, 2, 3, 4))).toEqual({
-      ...{ kind: 'controllers-even', severity: 'notice', count: 4, named: ['1', '2', '3', '4'] },
-      ...{
-        message: '4 controllers tolerate no more failures than 3 would.',
-        remedy: 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.',
-        mend: 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.',
-      },
+      kind: 'controllers-even',
+      severity: 'notice',
+      count: 4,
+      named: ['1', '2', '3', '4'],
+      message: '4 controllers tolerate no more failures than 3 would.',
+      remedy: 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.',
+      mend: 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.',
     });
   });
 

@@ -13,7 +13,14 @@ const held = (ageMs: number, more: Partial<HeldPartitionReport> = {}) => ({
   ...more,
 });
 const open = (ageMs: number, more: Partial<TransactionDescription> = {}): TransactionDescription => ({
-  ...{ transactionalId: 'billing', producerId: 7, epoch: 0, state: 'ongoing', timeoutMs: 60_000, startedAt: 0, ageMs, coordinator: 2 },
+  transactionalId: 'billing',
+  producerId: 7,
+  epoch: 0,
+  state: 'ongoing',
+  timeoutMs: 60_000,
+  startedAt: 0,
+  ageMs,
+  coordinator: 2,
   partitions: [{ topic: 'orders', partition: 0, awaitsMarker: false }],
   ...more,
 });
@@ -37,7 +44,9 @@ it('a long transaction within its timeout is a notice, with the blocked records 
     status: 'healthy',
     findings: [
       {
-        ...{ kind: 'transaction-open', severity: 'notice', count: 1 },
+        kind: 'transaction-open',
+        severity: 'notice',
+        count: 1,
         message: '1 transaction has been open for 10 s or more. Consumers with read_committed are waiting for it.',
         named: ["'billing' (open for 42 s; 42 records behind it in orders/2 and 1 more partition)"],
         remedy: 'Wait for its producer, or 18 s for its timeout. If the producer is gone, run `flotilla txn abort billing` to end it now.',

@@ -127,12 +127,23 @@ describe('a subscription', () => {
 
   it('defaults to the beginning, automatic acks, a commit every second and 30 s of grace', () => {
     expect(check({}, ['t', 'u', 't'])).toMatchObject({
-      ...{ group: 'g', from: 'beginning', ack: 'auto', commitIntervalMs: 1_000, graceMs: 30_000 },
+      group: 'g',
+      from: 'beginning',
+      ack: 'auto',
+      commitIntervalMs: 1_000,
+      graceMs: 30_000,
       fetch: { onOutOfRange: 'beginning', awaitTopics: true, rack: undefined },
       member: {
-        ...{ topics: ['t', 'u'], pattern: '', assignor: undefined, userData: new Uint8Array(), instanceId: '', clientId: '', rack: '' },
+        topics: ['t', 'u'],
+        pattern: '',
+        assignor: undefined,
+        userData: new Uint8Array(),
+        instanceId: '',
+        clientId: '',
+        rack: '',
         // The grace period plus the time for two commits.
-        ...{ rebalanceTimeoutMs: 50_000, sessionTimeoutMs: 0 },
+        rebalanceTimeoutMs: 50_000,
+        sessionTimeoutMs: 0,
       },
     });
     expect(check({}).onRebalance({ kind: 'assigned', partitions: [] })).toBeUndefined();
@@ -144,7 +155,10 @@ describe('a subscription', () => {
     const fetch = { creditBytes: 5, checkCrcs: false, isolation: 'read_committed', rack: 'r' } as const;
     const told = check({ ...member, ...fetch, from: 'end', ack: 'manual', graceMs: 1, commitIntervalMs: 2, sessionTimeoutMs: 2 ** 30 }, []);
     expect(told).toMatchObject({
-      ...{ from: 'end', ack: 'manual', graceMs: 1, commitIntervalMs: 2 },
+      from: 'end',
+      ack: 'manual',
+      graceMs: 1,
+      commitIntervalMs: 2,
       fetch: { ...fetch, onOutOfRange: 'end' },
       member: { ...member, topics: [], rebalanceTimeoutMs: 20_001, sessionTimeoutMs: 2 ** 30 },
     });

@@ -43,7 +43,12 @@ async function pipeline(...inputs: readonly string[]) {
   await feed(...inputs);
   type Handler = (value: string, context: ProcessContext, record: ReceivedRecord) => unknown;
   return {
-    ...{ group, from, to, other, feed, producer },
+    group,
+    from,
+    to,
+    other,
+    feed,
+    producer,
     start(handler: Handler, options: Partial<ProcessOptions<string, string>> = {}) {
       const stopping = new AbortController();
       const handle = (record: ReceivedRecord, context: ProcessContext) => handler(text(record.value), context, record) as undefined;

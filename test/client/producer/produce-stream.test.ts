@@ -27,7 +27,8 @@ beforeEach(async () => {
     topics: topics
       .filter((name) => ['t', 'u'].includes(name))
       .map((name) => ({
-        ...{ name, topicId: new Uint8Array(16).fill(name.charCodeAt(0)) },
+        name,
+        topicId: new Uint8Array(16).fill(name.charCodeAt(0)),
         partitions: leaders.map((leader, partition) => ({ partition, leader, leaderEpoch: epoch, replicas: [1, 2, 3] })),
       })),
   }));

@@ -24,7 +24,8 @@ export const leaderAt = (leader: number, leaderEpoch: number, id = 1, partitions
   brokers: [1, 2, 3].map((brokerId) => ({ brokerId, address: `b${brokerId}:9400` })),
   topics: [
     {
-      ...{ name: 't', topicId: new Uint8Array(16).fill(id) },
+      name: 't',
+      topicId: new Uint8Array(16).fill(id),
       partitions: Array.from({ length: partitions }, (_, partition) => ({ partition, leader, leaderEpoch, replicas: [1, 2, 3] })),
     },
   ],
@@ -71,7 +72,9 @@ export class FakeOwner {
 
   async queueOf(settings: Partial<QueueSettings> = {}, partition = 0): Promise<PartitionQueue> {
     const owner: QueueOwner = {
-      ...{ environment: this.brokers.environment, metadata: this.metadata, reach: { unreachableError: () => this.wrong } as never },
+      environment: this.brokers.environment,
+      metadata: this.metadata,
+      reach: { unreachableError: () => this.wrong } as never,
       settings: { ...DEFAULTS, builders: [], ...settings },
       streamTo: (address) => this.#streamTo(address),
       newProducerId: () => this.newProducerId(),
@@ -132,7 +135,9 @@ export const refused = (code: ErrorCode, leader?: number, leaderEpoch = 6) =>
   result({
     baseOffset: -1n,
     error: {
-      ...{ code: ErrorCodes[code].code, message: `${code}!`, retriable: ErrorCodes[code].retriable },
+      code: ErrorCodes[code].code,
+      message: `${code}!`,
+      retriable: ErrorCodes[code].retriable,
       ...(leader !== undefined && { leader: { brokerId: leader, address: `b${leader}:9400`, leaderEpoch } }),
     },
   });

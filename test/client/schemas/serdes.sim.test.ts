@@ -230,7 +230,8 @@ describe('a Protobuf message that is nested behind a map', () => {
   ];
   const field = [{ name: 'tags', number: 1, type: Type.MESSAGE, label: 3, typeName: '.Parcel.TagsEntry', jsonName: 'tags' }];
   const file = create(FileDescriptorProtoSchema, {
-    ...{ name: 'parcel.proto', syntax: 'proto3' },
+    name: 'parcel.proto',
+    syntax: 'proto3',
     messageType: [{ name: 'Parcel', field, nestedType }],
   });
   const types = createFileRegistry(file, () => undefined);

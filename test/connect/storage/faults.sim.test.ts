@@ -10,10 +10,16 @@ import { MockStore } from './mock-store.ts';
 const SESSION_MS = 2_000;
 const PARTITIONS = 3;
 const sinkOf = (random: SeededRandom) => ({
-  ...{ 'connector.class': 'store-sink', topics: 'rows', 'tasks.max': 1 + random.below(3), 'value.converter.schemas.enable': false },
-  ...{ 'partitioner.class': 'FieldPartitioner', 'partition.field.name': 'kind', 'errors.retry.delay.max.ms': 500 },
+  'connector.class': 'store-sink',
+  topics: 'rows',
+  'tasks.max': 1 + random.below(3),
+  'value.converter.schemas.enable': false,
+  'partitioner.class': 'FieldPartitioner',
+  'partition.field.name': 'kind',
+  'errors.retry.delay.max.ms': 500,
   // Files end in other places after each change.
-  ...{ 'flush.size': 5 + random.below(20), 'rotate.schedule.interval.ms': 500 + random.below(3_000) },
+  'flush.size': 5 + random.below(20),
+  'rotate.schedule.interval.ms': 500 + random.below(3_000),
 });
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 

@@ -33,8 +33,17 @@ export const ORDER = JSON.stringify({
     ],
   },
   payload: {
-    ...{ id: 'ID', name: 'a\nb', count: null, share: 0.1, price: 'BNI=', day: 19_000, at: 1_700_000_000_000, raw: 'AQI=' },
-    ...{ tags: { new: true }, sizes: [[1, 2.5]], lines: [{ n: 1 }] },
+    id: 'ID',
+    name: 'a\nb',
+    count: null,
+    share: 0.1,
+    price: 'BNI=',
+    day: 19_000,
+    at: 1_700_000_000_000,
+    raw: 'AQI=',
+    tags: { new: true },
+    sizes: [[1, 2.5]],
+    lines: [{ n: 1 }],
   },
 }).replace('"ID"', '9007199254740993');
 

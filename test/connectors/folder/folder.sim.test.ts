@@ -36,7 +36,11 @@ it.each(['MOVE', 'DELETE', 'NONE'])(
   async (policy) => {
     const { root, drop } = newFolder();
     await checkSource({
-      ...{ source: folderSource, fileRoots: [root], topic: 'rows', config: { ...QUICK, 'cleanup.policy': policy }, records: 300 },
+      source: folderSource,
+      fileRoots: [root],
+      topic: 'rows',
+      config: { ...QUICK, 'cleanup.policy': policy },
+      records: 300,
       add: (ids) => drop(`${ids[0]}.csv`, `id,text\n${ids.map((id) => `${id},${'x'.repeat(1_000)}\n`).join('')}`),
       idOf: ({ value }) => Number(JSON.parse(value ?? '').id),
     });

@@ -81,7 +81,9 @@ it("checks a certificate against the URL's host, and can show its own", async ()
   const [own, alice] = [await authority.issue('CN=db', { hosts: ['localhost'] }), await authority.issue('CN=alice', { hosts: [] })];
   onTestFinished(() => server.restart({}));
   await server.restart({
-    ...{ ssl: 'on', ssl_cert_file: server.writeFile('cert', own.cert), ssl_key_file: server.writeFile('key', own.key) },
+    ssl: 'on',
+    ssl_cert_file: server.writeFile('cert', own.cert),
+    ssl_key_file: server.writeFile('key', own.key),
     ssl_ca_file: server.writeFile('ca', authority.ca),
     hba_file: server.writeFile('hba', 'hostssl all alice 127.0.0.1/32 cert\nhostssl all all 127.0.0.1/32 scram-sha-256\n'),
   });

@@ -2,8 +2,12 @@ import { expect, it } from 'vitest';
 import { type Config, topicNames } from '../../../connectors/kafka/settings.ts';
 
 const DEFAULTS = {
-  ...{ topics: ['.*'], 'topics.exclude': ['__.*'], 'replication.policy.class': 'DefaultReplicationPolicy' },
-  ...{ 'source.cluster.alias': 'east', 'target.cluster.alias': 'west', 'replication.policy.separator': '.' },
+  topics: ['.*'],
+  'topics.exclude': ['__.*'],
+  'replication.policy.class': 'DefaultReplicationPolicy',
+  'source.cluster.alias': 'east',
+  'target.cluster.alias': 'west',
+  'replication.policy.separator': '.',
 };
 const TOPICS = ['orders', 'northwest.a', 'west.a', 'north.east.a', '__own'];
 

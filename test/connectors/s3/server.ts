@@ -38,7 +38,11 @@ export async function startS3(opened: AsyncDisposableStack): Promise<Place & { r
   await server.start(['weed', 'server', ...options, ...PORTS.map((name, at) => `-${name}=${port + at}`)], /Start Seaweed S3/);
   const endpoint = `http://127.0.0.1:${port}`;
   const client = new S3({
-    ...{ endpoint, region: 'us-west-2', credentials: KEY, forcePathStyle: true, expectContinueHeader: false },
+    endpoint,
+    region: 'us-west-2',
+    credentials: KEY,
+    forcePathStyle: true,
+    expectContinueHeader: false,
     ...({ defaultsMode: 'standard', requestChecksumCalculation: 'WHEN_REQUIRED', responseChecksumValidation: 'WHEN_REQUIRED' } as const),
   });
   opened.defer(() => client.destroy());

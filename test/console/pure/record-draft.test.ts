@@ -8,7 +8,9 @@ const record = recordOf(`{"topic":"t","partition":0,"offset":1,"timestamp":2,"si
   "value":{"n":9007199254740993},"valueFormat":"avro","valueSchemaId":7,"valueBase64":"AAEC",
   "headers":[{"key":"__value_schema_id","value":"AQ==","format":"base64"}]}`);
 const draft: Draft = {
-  ...{ topic: 't', partition: '', headers: record.headers },
+  topic: 't',
+  partition: '',
+  headers: record.headers,
   key: partDraftOf(record.key, undefined),
   value: partDraftOf(record.value, undefined),
 };

@@ -100,7 +100,9 @@ function entryOf(image: GroupsImage, choice: Choice): readonly GroupRecord[] {
   const group = image.groups.get(groupId);
   const chosen = keys.filter((_, at) => ((a + b) >> at) % 2 === 1);
   const wants = subscription([['topic-1'], ['topic-2'], ['topic-1', 'topic-2'], []][a % 4] ?? [], {
-    ...{ pattern: a % 5 === 0 ? 'topic-.*' : '', assignor: a % 3 === 0 ? 'range' : '', userData: new TextEncoder().encode(text) },
+    pattern: a % 5 === 0 ? 'topic-.*' : '',
+    assignor: a % 3 === 0 ? 'range' : '',
+    userData: new TextEncoder().encode(text),
   });
   const member = details(memberId, [], { instanceId: b % 4 === 3 ? 'static' : '', rack: text, host: text, subscription: wants });
   const input = { isConnected: () => false, maxMembers: 10 };

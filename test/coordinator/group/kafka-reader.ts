@@ -47,9 +47,14 @@ function commitOf(v: Fields) {
 function metadataOf(v: Fields) {
   const group = { protocolType: v.string(), generation: v.int(4), protocol: v.string(), leader: v.string(), sinceMs: v.int(8) };
   const members = Array.from({ length: v.int(4) }, () => ({
-    ...{ memberId: v.string(), instanceId: v.string(), clientId: v.string(), host: v.string() },
-    ...{ rebalanceTimeoutMs: v.int(4), sessionTimeoutMs: v.int(4) },
-    ...{ subscription: v.take(v.int(4)).toString(), assignment: v.take(v.int(4)).toString() },
+    memberId: v.string(),
+    instanceId: v.string(),
+    clientId: v.string(),
+    host: v.string(),
+    rebalanceTimeoutMs: v.int(4),
+    sessionTimeoutMs: v.int(4),
+    subscription: v.take(v.int(4)).toString(),
+    assignment: v.take(v.int(4)).toString(),
   }));
   return { ...group, members };
 }

@@ -29,7 +29,11 @@ beforeEach(async () => {
   environment = new ManualEnvironment();
   [uncommitted, markers, ended, term, lastIndex, producerIds] = [[], [], [], 0, 0, 0];
   coordinator = await TransactionCoordinator.open({
-    ...{ partition: 0, environment, log: silentLogger, checksum: () => 0, wallClockMs: () => environment.wallMs() },
+    partition: 0,
+    environment,
+    log: silentLogger,
+    checksum: () => 0,
+    wallClockMs: () => environment.wallMs(),
     writeMarker: (_, marker, metadataIndex, signal) => new Promise((written) => markers.push({ marker, metadataIndex, signal, written })),
     maxBytes: MAX_BYTES,
     ended: (how) => ended.push(how),

@@ -14,8 +14,13 @@ const identity = { producerId: number, epoch: fc.nat(32_767) };
 const status = fc.record<TransactionStatus>({
   // The last two letters sort one way in UTF-16, and the other way in UTF-8.
   transactionalId: fc.string({ unit: fc.constantFrom('a', 'c', 'd', 'e', 'b'.repeat(200), '\uffee', '😀'), minLength: 1, maxLength: 4 }),
-  ...{ ...identity, previous: fc.option(fc.record(identity), { nil: undefined }), state: fc.constantFrom(...transactionStates) },
-  ...{ timeoutMs: number, serial: number, startedAtMs: number, updatedAtMs: number },
+  ...identity,
+  previous: fc.option(fc.record(identity), { nil: undefined }),
+  state: fc.constantFrom(...transactionStates),
+  timeoutMs: number,
+  serial: number,
+  startedAtMs: number,
+  updatedAtMs: number,
 });
 
 function recordsOf(status: TransactionStatus): TransactionRecord[] {

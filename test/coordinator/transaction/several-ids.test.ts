@@ -20,8 +20,14 @@ let producerIds: number;
 beforeEach(async () => {
   [environment, markers, producerIds] = [new ManualEnvironment(), [], 0];
   coordinator = await TransactionCoordinator.open({
-    ...{ partition: 0, environment, log: silentLogger, checksum: () => 0, wallClockMs: () => environment.wallMs() },
-    ...{ maxBytes: 16_000, ended: () => {}, failed: expect.unreachable as never },
+    partition: 0,
+    environment,
+    log: silentLogger,
+    checksum: () => 0,
+    wallClockMs: () => environment.wallMs(),
+    maxBytes: 16_000,
+    ended: () => {},
+    failed: expect.unreachable as never,
     writeMarker: (partition, marker, metadataIndex) =>
       new Promise((written) => markers.push({ partition, marker, metadataIndex, written })),
   });

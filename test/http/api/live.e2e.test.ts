@@ -45,7 +45,11 @@ test("lag is the age of the first waiting record, and a transaction's marker is 
   const hours = Object.fromEntries(groups.map(({ group, lag, lagMs = Number.NaN }) => [group, [lag, Math.round(lagMs / HOUR)]]));
   expect(hours).toEqual({ late: [3, 2], done: [0, 0] });
   expect(await api.get<Overview>('/api/overview')).toMatchObject({
-    ...{ groups: 2, groupsBehind: 1, groupsUnknown: 0, singleCopies: 1, silent: [] },
+    groups: 2,
+    groupsBehind: 1,
+    groupsUnknown: 0,
+    singleCopies: 1,
+    silent: [],
     furthestBehind: [{ group: 'late' }],
     busiest: [{ topic: 'orders', records: 4 }],
   });

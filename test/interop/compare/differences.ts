@@ -114,7 +114,8 @@ export const differences: readonly Difference[] = [
     why: 'Brokers do not collect metrics from clients, so a subscription would promise data that never arrives.',
   },
   ...['consumer.session.timeout.ms', 'consumer.heartbeat.interval.ms'].map((key) => ({
-    ...{ api: 'DescribeConfigs', path: `*.configs[${key}].value` },
+    api: 'DescribeConfigs',
+    path: `*.configs[${key}].value`,
     reason: 'By default, a group has a session timeout of 10 s and a heartbeat every 2 s. Kafka has 45 s and 5 s.',
     why: 'The partitions of a consumer that has crashed move sooner.',
   })),
@@ -198,7 +199,8 @@ export const differences: readonly Difference[] = [
     { api: 'ConsumerGroupDescribe', kafka: '2', flotilla: '1' },
     { api: 'ConsumerGroupDescribe', what: 'an empty group' },
   ].map((where) => ({
-    ...{ ...where, path: '*Epoch' },
+    ...where,
+    path: '*Epoch',
     reason: 'The first epoch of a group is 1. In Kafka it is 2.',
     why: 'Clients only compare epochs and send them back, so any number works.',
   })),

@@ -157,7 +157,10 @@ test('a source with exactly-once support writes each line once, while brokers an
   const first = await launch();
   await write();
   await worker.put('once', {
-    ...{ 'connector.class': 'org.apache.kafka.connect.file.FileStreamSourceConnector', 'batch.size': '200', file, topic },
+    'connector.class': 'org.apache.kafka.connect.file.FileStreamSourceConnector',
+    'batch.size': '200',
+    file,
+    topic,
     'exactly.once.support': 'required',
     'topic.creation.default.partitions': '1',
     'topic.creation.default.replication.factor': '-1',

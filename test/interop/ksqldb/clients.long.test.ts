@@ -68,7 +68,10 @@ it('ksql-python-ng', async () => {
   expect(code, err).toBe(0);
   const rows = ['a 9007199254740993', 'b 2'];
   expect(JSON.parse(out)).toMatchObject({
-    ...{ acks: [{ seq: 0 }, { status: 'ok', seq: 1 }], pull: rows, push: rows, error: expect.stringContaining('Did you mean VISITS?') },
+    acks: [{ seq: 0 }, { status: 'ok', seq: 1 }],
+    pull: rows,
+    push: rows,
+    error: expect.stringContaining('Did you mean VISITS?'),
     warned: new Array(2).fill(['a None', 'b None']),
     warnedItems: [{ header: {}, warnings: [{ kind: 'skipped-rows' }] }, { row: {} }, { row: {} }, { finalMessage: 'Query Completed' }],
     items: [{ header: { schema: '`PAGE` STRING' } }, { row: { columns: ['a'] } }, { finalMessage: 'Limit Reached' }],

@@ -145,7 +145,10 @@ const suites: Suite[] = [
   avroSuite('avro', avroSchema, avroRows),
   { ...avroSuite('avro-defaults', defaultsSchema, [defaultsRow]), sent: [{}] },
   {
-    ...{ topic: 'protobuf', schema: { descriptors }, rows: protobufRows, sdkForms: ['standard'] },
+    topic: 'protobuf',
+    schema: { descriptors },
+    rows: protobufRows,
+    sdkForms: ['standard'],
     serde: () => protobuf(message) as Serde<unknown>,
     sdkValue: (row) => create(message, withChoice(spelled(row, (each) => each.sdk))),
   },

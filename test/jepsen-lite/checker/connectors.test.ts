@@ -37,11 +37,19 @@ describe('rows', () => {
 describe('changes', () => {
   /** Each call takes 5 ms. */
   const change = (begun: number, what: Partial<ConnectorChange>): Operation => ({
-    ...{ type: 'connector-change', connector: 'c', outcome: 'ok', begun, ended: begun + 5 },
+    type: 'connector-change',
+    connector: 'c',
+    outcome: 'ok',
+    begun,
+    ended: begun + 5,
     ...what,
   });
   const read = (begun: number, what: Partial<ConnectorRead>): Operation => ({
-    ...{ type: 'connector-read', connector: 'c', setting: 1, begun, ended: begun + 5 },
+    type: 'connector-read',
+    connector: 'c',
+    setting: 1,
+    begun,
+    ended: begun + 5,
     ...what,
   });
   const created = change(0, { setting: 1, state: 'RUNNING' });

@@ -16,7 +16,12 @@ describe('a topic that several clients change', () => {
     ended: number,
     more: Partial<TopicCall> = {},
   ): Line => ({
-    ...{ type: 'topic-call', topic: 't', call: what, outcome, begun, ended },
+    type: 'topic-call',
+    topic: 't',
+    call: what,
+    outcome,
+    begun,
+    ended,
     ...more,
   });
   const created = call('create', 'ok', 1, 2, { setting: 7, partitions: 2 });

@@ -38,7 +38,10 @@ beforeEach(() => {
   };
   const replica = () =>
     ({
-      ...{ group: GROUP, replicaId: replicaIdOf(own), closed: false, brokerOf: (id: number) => (id - 1) / 10 },
+      group: GROUP,
+      replicaId: replicaIdOf(own),
+      closed: false,
+      brokerOf: (id: number) => (id - 1) / 10,
       core: { leader: replicaIdOf(leader), configuration: configurationOf(0, members) },
     }) as unknown as RaftReplica;
   repairs = new Repairs({

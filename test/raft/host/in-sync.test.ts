@@ -23,7 +23,11 @@ beforeEach(() => {
 function voters(): readonly BrokerId[] {
   const progress = () =>
     [...core.followers].map(([brokerId, state]) => ({
-      ...{ replicaId: replicaIdOf(brokerId) as ReplicaId, brokerId, silent: false, damaged: false, probation: 0 },
+      replicaId: replicaIdOf(brokerId) as ReplicaId,
+      brokerId,
+      silent: false,
+      damaged: false,
+      probation: 0,
       ...state,
     }));
   const seen = { leader: replicaIdOf(leader), configuration: configurationOf(0), progress } as unknown as RaftCore;

@@ -26,7 +26,9 @@ function openAll(broker: BrokerId, { areNew = true } = {}): void {
   const open = async () => {
     for (const group of groups) {
       await host.open({
-        ...{ group: groupKey(group), replicaId: replicaIdOf(broker, group), configuration: configurationOf(group) },
+        group: groupKey(group),
+        replicaId: replicaIdOf(broker, group),
+        configuration: configurationOf(group),
         settings: { segmentBytes: 1 << 20 },
         campaign: broker === first,
         firstLeader: areNew && broker !== first ? first : undefined,

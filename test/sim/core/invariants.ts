@@ -104,10 +104,7 @@ export class Invariants {
    */
   quiesces({ id, core }: SimulatedReplica): void {
     if (core === undefined) return;
-    check(
-      core.commitIndex === core.lastIndex && core.durableIndex === core.lastIndex,
-      `replica ${id} quiesces with something under way`,
-    );
+    check(core.commitIndex === core.lastIndex && core.durableIndex === core.lastIndex, `replica ${id} quiesces with something under way`);
     if (core.role !== 'leader') return;
     const members = core.progress().flatMap(({ replicaId, silent }) => (silent ? [] : [replicaId]));
     for (const other of this.#replicas.filter((each) => members.includes(each.id))) {

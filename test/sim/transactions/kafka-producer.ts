@@ -140,7 +140,9 @@ export class KafkaProducer implements Producer {
     const { client, transactionalId } = this.#options;
     const { producerId, producerEpoch } = this.#identity;
     const asked = {
-      ...{ v3AndBelowTransactionalId: transactionalId, v3AndBelowProducerId: producerId, v3AndBelowProducerEpoch: producerEpoch },
+      v3AndBelowTransactionalId: transactionalId,
+      v3AndBelowProducerId: producerId,
+      v3AndBelowProducerEpoch: producerEpoch,
       v3AndBelowTopics: [{ name, partitions: [partition] }],
     };
     const request = this.#atCoordinator(KeyType.transaction, async (brokerId) => {

@@ -78,7 +78,11 @@ export class Pipeline {
     const { random, shape } = this.#scene;
     await client.process(
       {
-        ...{ from: KEPT, to: OUTPUT, group: 'processors', sessionTimeoutMs: SESSION_MS, transactionTimeoutMs: shape.timeoutMs },
+        from: KEPT,
+        to: OUTPUT,
+        group: 'processors',
+        sessionTimeoutMs: SESSION_MS,
+        transactionTimeoutMs: shape.timeoutMs,
         concurrency: random.pick([1, 8]),
         commitIntervalMs: random.pick([10, 100, 500]),
         signal,

@@ -117,16 +117,18 @@ export class Workers {
       const process: Process = { host, environment, client, engine: undefined };
       this.processes.set(id, process);
       process.engine = await release.SqlEngine.start({
-        ...{ client, environment, log, url: `http://${host}`, platform: { cryptography, fetch: this.#fetchFrom(environment), openDisk } },
-        ...{
-          directory: 'state',
-          disk,
-          functions: release.BUILT_IN,
-          limits,
-          processingLog,
-          sessionTimeoutMs: SESSION_MS,
-          signal: new AbortController().signal,
-        },
+        client,
+        environment,
+        log,
+        url: `http://${host}`,
+        platform: { cryptography, fetch: this.#fetchFrom(environment), openDisk },
+        directory: 'state',
+        disk,
+        functions: release.BUILT_IN,
+        limits,
+        processingLog,
+        sessionTimeoutMs: SESSION_MS,
+        signal: new AbortController().signal,
       });
     } catch (error) {
       this.kill(id);

@@ -20,8 +20,12 @@ export class OpenSearchServer implements AsyncDisposable {
   constructor(port: number) {
     const directory = this.#directory;
     const settings = {
-      ...{ 'discovery.type': 'single-node', 'network.host': '127.0.0.1', 'http.port': port, 'transport.port': port + 1 },
-      ...{ 'path.data': directory.join('data'), 'path.logs': directory.join('logs') },
+      'discovery.type': 'single-node',
+      'network.host': '127.0.0.1',
+      'http.port': port,
+      'transport.port': port + 1,
+      'path.data': directory.join('data'),
+      'path.logs': directory.join('logs'),
       'cluster.routing.allocation.disk.threshold_enabled': false,
     };
     mkdirSync(directory.join('config'));

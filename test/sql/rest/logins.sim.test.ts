@@ -15,7 +15,11 @@ function serve({ parts }: Site, path: string, body: object = {}) {
   const caller = { principal: 'User:ANONYMOUS', host: '10.0.0.9' };
   const call = { status: 0, text: '', isOver: false, identify: vi.fn(async () => caller) };
   const exchange: Partial<Exchange> = {
-    ...{ method: 'POST', path, search: '', signal: ending.signal, request: { headers: {} } as Exchange['request'] },
+    method: 'POST',
+    path,
+    search: '',
+    signal: ending.signal,
+    request: { headers: {} } as Exchange['request'],
     abort: (reason) => ending.abort(reason),
     release() {},
     text: async () => JSON.stringify(body),

@@ -91,8 +91,13 @@ it('a function gets copies, and its failure spoils only its own column', async (
 
 it('an aggregate keeps its state over restarts, and works on tables if it can subtract', async () => {
   const definition = {
-    ...{ name: 'product', doc: '', signature: '(BIGINT) => BIGINT', initial: () => 1n, result: (state: bigint) => state },
-    ...{ add: (state: bigint, n: bigint) => state * n, merge: (a: bigint, b: bigint) => a * b },
+    name: 'product',
+    doc: '',
+    signature: '(BIGINT) => BIGINT',
+    initial: () => 1n,
+    result: (state: bigint) => state,
+    add: (state: bigint, n: bigint) => state * n,
+    merge: (a: bigint, b: bigint) => a * b,
   };
   const [product, undoing] = [defineAggregate(definition), defineAggregate({ ...definition, subtract: (state, n: bigint) => state / n })];
   const query = 'CREATE TABLE o AS SELECT k, PRODUCT(n) AS p FROM s GROUP BY k;';

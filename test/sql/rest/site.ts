@@ -30,7 +30,12 @@ export function withSite(
     const connect = await TestConnect.start({ cluster, plugins: system.plugins, log });
     const access = { client: await Client.open(machine, { bootstrap: cluster.bootstrap, logger: log }), environment, log };
     const engine = await SqlEngine.start({
-      ...{ ...access, limits, url: 'http://worker:8083', directory: 'state', functions: BUILT_IN, signal: new AbortController().signal },
+      ...access,
+      limits,
+      url: 'http://worker:8083',
+      directory: 'state',
+      functions: BUILT_IN,
+      signal: new AbortController().signal,
       platform: { cryptography, fetch: () => Promise.reject(new Error('There is one worker.')), openDisk: async () => new MemoryDisk() },
       disk: { list: async () => [], removeTree: async () => {} },
     });

@@ -15,7 +15,10 @@ it('runs a script, and answers each statement that has a result', () =>
     const [stream, table, ...others] = json();
     expect([stream.commandId, others]).toEqual(['stream/`ORDERS`/create', []]);
     expect(table).toEqual({
-      ...{ '@type': 'currentStatus', statementText: TOTALS, commandId: 'table/`TOTALS`/create', warnings: [] },
+      '@type': 'currentStatus',
+      statementText: TOTALS,
+      commandId: 'table/`TOTALS`/create',
+      warnings: [],
       commandStatus: { status: 'SUCCESS', message: 'Created query with ID CTAS_TOTALS_0', queryId: 'CTAS_TOTALS_0' },
       commandSequenceNumber: expect.toSatisfy((number: number) => number > stream.commandSequenceNumber),
     });
@@ -37,7 +40,10 @@ it('stops at the first statement that fails, and says where', () =>
     const { status, json } = await site.call('POST /ksql', { ksql: script });
     expect(status).toBe(400);
     expect(json()).toEqual({
-      ...{ '@type': 'statement_error', error_code: 40001, code: 'INVALID_SQL', place: { start: 32, end: 36 } },
+      '@type': 'statement_error',
+      error_code: 40001,
+      code: 'INVALID_SQL',
+      place: { start: 32, end: 36 },
       message: 'line 2:19: There is no function UCAS. Did you mean UCASE?\n  DESCRIBE FUNCTION ucas;\n                    ^^^^',
       statementText: 'DESCRIBE FUNCTION ucas;',
       entities: [{ '@type': 'streams', statementText: 'SHOW STREAMS;', streams: [], warnings: [] }],
@@ -235,7 +241,8 @@ it('runs connectors, and shows none of their secrets', () =>
       }
     expect(site.logged.join()).not.toContain('sesame');
     expect(await site.ksql('DROP CONNECTOR `in`; DROP CONNECTOR IF EXISTS `in`; DROP CONNECTOR `in`;')).toMatchObject({
-      ...{ error_code: 40001, place: { start: 67 } },
+      error_code: 40001,
+      place: { start: 67 },
       entities: [{ '@type': 'drop_connector', connectorName: 'in' }, { '@type': 'warning_entity' }],
     });
   }));
@@ -255,7 +262,8 @@ it('says who it is, and gives up on a cluster that is down', () =>
   withSite(async (site, cluster) => {
     const { clusterId } = await site.parts.client.admin.metadata();
     expect(await site.call('GET /info', '', { accept: `${KSQL_TYPE}; q=0.4, application/json; q=0.5` })).toMatchObject({
-      ...{ type: 'application/json', text: has(`"kafkaClusterId":"${clusterId}"`) },
+      type: 'application/json',
+      text: has(`"kafkaClusterId":"${clusterId}"`),
     });
     expect((await site.call('GET /clusterStatus')).json().clusterStatus).toMatchObject({ 'worker:8083': { hostAlive: true } });
     expect((await site.call('GET /is_valid_property/ksql.streams.auto.offset.reset')).text).toBe('true');

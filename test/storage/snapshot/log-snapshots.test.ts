@@ -63,8 +63,17 @@ describe('the newest snapshot of a log', () => {
     const chain = [chainHigh, chainLow].map((word) => word.toString(16).padStart(8, '0')).join('');
     expect(await recordIn(snapshot)).toEqual({
       group: `${'a'.repeat(32)}-0.0`,
-      ...{ lastIndex: 27, lastTerm: 1, nextOffset: 54, chain, terms: [{ term: 1, index: 1, offset: 0 }], state: Uint8Array.of(54, 27) },
-      ...{ firstIndex: 1, firstReplicableIndex: 1, logStartOffset: 0, tombstoneFloor: 0, configuration: undefined },
+      lastIndex: 27,
+      lastTerm: 1,
+      nextOffset: 54,
+      chain,
+      terms: [{ term: 1, index: 1, offset: 0 }],
+      state: Uint8Array.of(54, 27),
+      firstIndex: 1,
+      firstReplicableIndex: 1,
+      logStartOffset: 0,
+      tombstoneFloor: 0,
+      configuration: undefined,
     });
     expect(snapshot.files.map(({ name }) => name.replace(/^.*\./, ''))).toEqual(['snapshot', ...Array(9).fill(['entries', 'log']).flat()]);
     const payloads: Uint8Array[] = [];

@@ -36,7 +36,10 @@ export async function openWorker({ cluster, plugins = [], fileRoots = [], callin
   const directory = join(tmpdir(), `flotilla-rig-${randomUUID()}`);
   let level: LogLevel = 'info';
   const listener = await openListener({
-    ...{ address: { host: '127.0.0.1', port: 0 }, names: ['worker.example'], log, started: () => started },
+    address: { host: '127.0.0.1', port: 0 },
+    names: ['worker.example'],
+    log,
+    started: () => started,
     connectAs: (sasl, signal) => connect({ ...cluster, sasl, signal, logger: log }),
     logLevel: {
       get: () => ({ level, changedMs: undefined }),
@@ -55,7 +58,12 @@ export async function openWorker({ cluster, plugins = [], fileRoots = [], callin
       const platform = { ...sources, client, environment, log, system, sessionTimeoutMs: SESSION_TIMEOUT_MS };
       const inspector = inspectorOf(platform);
       const runtime = await ConnectRuntime.start({
-        ...{ client, environment, log, url, inspector, signal: AbortSignal.timeout(60_000) },
+        client,
+        environment,
+        log,
+        url,
+        inspector,
+        signal: AbortSignal.timeout(60_000),
         host: { run: (job, supervisor, signal) => runJob(platform, job, supervisor, signal) },
       });
       const sql = new SqlService({ client, log, url, inspector, connectors: runtime.connectors, directory, tls: callingTls });

@@ -31,7 +31,10 @@ function memberOf(
   assigned: readonly PartitionKey[],
 ): Member {
   return {
-    ...{ ...reported, rack: '', epoch: generation, target: new Set(assigned) },
+    ...reported,
+    rack: '',
+    epoch: generation,
+    target: new Set(assigned),
     subscription: { topics: [...topics].sort(), pattern: '', assignor: protocol, userData: new Uint8Array() },
     held: new Map(assigned.map((key) => [key, generation])),
   };

@@ -69,7 +69,11 @@ export function checkedMember(given: MemberInput, config: GroupConfig): MemberDe
   if (given.rebalanceTimeoutMs < 0) throw invalid(`rebalance_timeout_ms is ${given.rebalanceTimeoutMs}, but cannot be negative`);
   if (subscription === undefined) throw invalid('A member must join with a subscription');
   return {
-    ...{ memberId, instanceId, clientId, host, rack },
+    memberId,
+    instanceId,
+    clientId,
+    host,
+    rack,
     rebalanceTimeoutMs: Math.min(given.rebalanceTimeoutMs || DEFAULT_REBALANCE_TIMEOUT_MS, MAX_REBALANCE_TIMEOUT_MS),
     sessionTimeoutMs: checkedSessionTimeout(given.sessionTimeoutMs, config),
     subscription: checkedSubscription(subscription),

@@ -168,7 +168,7 @@ function checkHeartbeat(given: HeartbeatInput): void {
 function joinOf({ groupId, held, ...given }: HeartbeatInput): JoinInput {
   const { memberId, instanceId, rack = '', rebalanceTimeoutMs = 0 } = given;
   const subscription = subscriptionOf(given, { topics: [], pattern: '', assignor: '', userData: NO_DATA });
-  const member = { ...{ memberId, instanceId, rack, rebalanceTimeoutMs, subscription }, ...{ sessionTimeoutMs: 0, clientId: '' } };
+  const member = { memberId, instanceId, rack, rebalanceTimeoutMs, subscription, sessionTimeoutMs: 0, clientId: '' };
   return { groupId, epoch: 0, member, held: held ?? [] };
 }
 
@@ -176,7 +176,7 @@ function returning(given: HeartbeatInput, known: Member): JoinInput['member'] {
   const { memberId } = known;
   const { instanceId, rack = known.rack, rebalanceTimeoutMs = known.rebalanceTimeoutMs } = given;
   const subscription = subscriptionOf(given, known.subscription);
-  return { ...{ memberId, instanceId, rack, rebalanceTimeoutMs, subscription }, ...{ sessionTimeoutMs: 0, clientId: '' } };
+  return { memberId, instanceId, rack, rebalanceTimeoutMs, subscription, sessionTimeoutMs: 0, clientId: '' };
 }
 
 function subscriptionOf(given: Pick<HeartbeatInput, 'topics' | 'pattern' | 'assignor'>, known: Subscription): Subscription {

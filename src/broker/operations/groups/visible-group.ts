@@ -19,7 +19,9 @@ export function visibleGroup({ authorizer, metadata }: BrokerContext, caller: Ca
   const maySee = (name: string | undefined) => name === undefined || authorizer.allows(caller, 'describe-topic', name);
   const isVisible = (key: PartitionKey) => maySee(metadata.image.topics.get(topicOf(key))?.name);
   const visibleMember = ({ member, assigned, revoked, ...rest }: DescribedMember): DescribedMember => ({
-    ...{ ...rest, assigned: assigned.filter(isVisible), revoked: revoked.filter(isVisible) },
+    ...rest,
+    assigned: assigned.filter(isVisible),
+    revoked: revoked.filter(isVisible),
     member: {
       ...member,
       subscription: { ...member.subscription, topics: member.subscription.topics.filter(maySee) },

@@ -19,8 +19,11 @@ import { ToAvro } from './to-avro.ts';
 
 /** AvroConverter's defaults, except that a null stays null. */
 export const AVRO_STYLE: AvroStyle = {
-  ...{ 'connect.meta.data': true, 'enhanced.avro.schema.support': false, 'scrub.invalid.names': false },
-  ...{ 'allow.optional.map.keys': false, 'ignore.default.for.nullables': true },
+  'connect.meta.data': true,
+  'enhanced.avro.schema.support': false,
+  'scrub.invalid.names': false,
+  'allow.optional.map.keys': false,
+  'ignore.default.for.nullables': true,
 };
 
 export function avroReaderOf(text: string): AvroReader {

@@ -29,8 +29,19 @@ interface Reader {
 const ROWS_AT_ONCE = 1_000;
 const same = (stored: Value) => stored;
 const TYPES: Readonly<Record<string, SchemaType>> = {
-  ...{ BOOLEAN: 'boolean', INT32: 'int32', FLOAT: 'float', DOUBLE: 'double', INT_8: 'int8', INT_16: 'int16' },
-  ...{ UINT_8: 'int16', UINT_16: 'int32', UINT_32: 'int64', UTF8: 'string', STRING: 'string', ENUM: 'string', JSON: 'string' },
+  BOOLEAN: 'boolean',
+  INT32: 'int32',
+  FLOAT: 'float',
+  DOUBLE: 'double',
+  INT_8: 'int8',
+  INT_16: 'int16',
+  UINT_8: 'int16',
+  UINT_16: 'int32',
+  UINT_32: 'int64',
+  UTF8: 'string',
+  STRING: 'string',
+  ENUM: 'string',
+  JSON: 'string',
 };
 
 export async function* parquetRows(content: Content, codecs: Codecs, library: ParquetLibrary): AsyncGenerator<Data[]> {

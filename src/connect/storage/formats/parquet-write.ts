@@ -38,10 +38,17 @@ interface Column {
 const MAX_PRECISION = 38;
 const EXACT = new JsonWriter({ isNatural: false, hasNumericDecimals: false, replacesNull: false });
 const SCALARS: Readonly<Record<string, Omit<Element, 'name'>>> = {
-  ...{ boolean: { type: 'BOOLEAN' }, int32: { type: 'INT32' }, int64: { type: 'INT64' }, float: { type: 'FLOAT' } },
-  ...{ double: { type: 'DOUBLE' }, bytes: { type: 'BYTE_ARRAY' }, string: { type: 'BYTE_ARRAY', converted_type: 'UTF8' } },
-  ...{ int8: { type: 'INT32', converted_type: 'INT_8' }, int16: { type: 'INT32', converted_type: 'INT_16' } },
-  ...{ date: { type: 'INT32', converted_type: 'DATE' }, time: { type: 'INT32', converted_type: 'TIME_MILLIS' } },
+  boolean: { type: 'BOOLEAN' },
+  int32: { type: 'INT32' },
+  int64: { type: 'INT64' },
+  float: { type: 'FLOAT' },
+  double: { type: 'DOUBLE' },
+  bytes: { type: 'BYTE_ARRAY' },
+  string: { type: 'BYTE_ARRAY', converted_type: 'UTF8' },
+  int8: { type: 'INT32', converted_type: 'INT_8' },
+  int16: { type: 'INT32', converted_type: 'INT_16' },
+  date: { type: 'INT32', converted_type: 'DATE' },
+  time: { type: 'INT32', converted_type: 'TIME_MILLIS' },
   timestamp: { type: 'INT64', converted_type: 'TIMESTAMP_MILLIS' },
 };
 

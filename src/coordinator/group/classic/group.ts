@@ -475,7 +475,10 @@ export class ClassicGroup {
       if (!member.isNew && (member.joining !== undefined || member.syncing !== undefined)) return;
       const [reason, client] = [`no heartbeat for ${ms} ms`, member.params.clientId];
       this.#options.log.info('group.member-removed', {
-        ...{ group: this.#options.groupId, member: member.memberId, client, why: reason },
+        group: this.#options.groupId,
+        member: member.memberId,
+        client,
+        why: reason,
       });
       this.#roster.remove(member);
       this.#afterMembersRemoved(`${member.memberId} was removed`);
@@ -493,8 +496,13 @@ export class ClassicGroup {
       return { memberId: each.memberId, instanceId: each.instanceId, metadata: each.metadata(this.#protocol) };
     });
     return {
-      ...{ memberId, generation: this.#generation, protocolType: this.#protocolType, protocol: this.#protocol },
-      ...{ leader, members, skipAssignment: false },
+      memberId,
+      generation: this.#generation,
+      protocolType: this.#protocolType,
+      protocol: this.#protocol,
+      leader,
+      members,
+      skipAssignment: false,
     };
   }
 

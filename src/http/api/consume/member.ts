@@ -46,7 +46,13 @@ export class Member implements AsyncDisposable {
     this.#signal = AbortSignal.any([gateway.signal, this.#late.signal]);
     this.#signal.addEventListener('abort', () => this.#wake(), { once: true });
     this.#subscription = gateway.client.subscribe(topics, {
-      ...{ group, from, isolation, skipUnreadable, ack: 'manual', creditBytes: CREDIT_BYTES, signal: this.#signal },
+      group,
+      from,
+      isolation,
+      skipUnreadable,
+      ack: 'manual',
+      creditBytes: CREDIT_BYTES,
+      signal: this.#signal,
       onRebalance: (event) => this.#rebalanced(event),
     });
   }

@@ -45,7 +45,9 @@ export const activity: Source<Activity> = {
       const total = loadOf(held);
       const behind = groups.filter(({ lag = 0 }) => lag > 0).sort((a, b) => (b.lagMs ?? -1) - (a.lagMs ?? -1));
       const overview = {
-        ...{ ...total, silent, groups: groups.length },
+        ...total,
+        silent,
+        groups: groups.length,
         singleCopies: held.filter(({ voters }) => voters === 1).length,
         groupsBehind: behind.filter(({ lagMs = 0 }) => lagMs > BEHIND_MS).length,
         groupsUnknown: groups.filter(({ lagMs }) => lagMs === undefined).length,

@@ -13,7 +13,10 @@ const path = '/api/queues/{topic}/{group}';
 
 const clearing = (action: 'retry' | 'discard', summary: string) =>
   endpoint({
-    ...{ id: `${action}DeadLetters`, path: `${path}/dead-letters/${action}`, tag, summary },
+    id: `${action}DeadLetters`,
+    path: `${path}/dead-letters/${action}`,
+    tag,
+    summary,
     method: 'POST',
     input: queueInput,
     body: chosenDead,

@@ -127,8 +127,16 @@ export class Decoder {
   #shown(record: ConsumerRecord, key: Decoded, value: Decoded): ShownRecord {
     const { topic, partition, offset, timestamp } = record;
     const shown: ShownRecord = {
-      ...{ topic, partition, offset, timestamp, key: key.value, value: value.value, headers: record.headers.map(shownHeader) },
-      ...{ keyFormat: key.format, valueFormat: value.format, size: sizeOf(record) },
+      topic,
+      partition,
+      offset,
+      timestamp,
+      key: key.value,
+      value: value.value,
+      headers: record.headers.map(shownHeader),
+      keyFormat: key.format,
+      valueFormat: value.format,
+      size: sizeOf(record),
     };
     for (const part of PARTS) {
       const { schemaId, message, problem, length = 0 } = part === 'key' ? key : value;

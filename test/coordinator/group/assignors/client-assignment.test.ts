@@ -32,8 +32,11 @@ const topics: AssignableTopics = {
 
 function group(groupId: string, epoch: number): Group {
   const of = (memberId: string, userData: Uint8Array) => ({
-    ...{ ...details(memberId, []), subscription: subscription([], { assignor: 'client', userData }) },
-    ...{ epoch: 0, target: new Set<PartitionKey>(), held: new Map<PartitionKey, number>() },
+    ...details(memberId, []),
+    subscription: subscription([], { assignor: 'client', userData }),
+    epoch: 0,
+    target: new Set<PartitionKey>(),
+    held: new Map<PartitionKey, number>(),
   });
   const all = [of('a', new Uint8Array([1])), of('b', new Uint8Array([2]))];
   return { ...newGroup(groupId), epoch, members: PersistentMap.from(all.map((member) => [member.memberId, member])) };

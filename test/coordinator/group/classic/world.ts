@@ -109,11 +109,14 @@ export class ClassicWorld {
 }
 
 export const firstJoin: JoinGroupRequest = {
-  ...{ memberId: '', instanceId: '', clientId: 'client', host: '10.0.0.1', rebalanceTimeoutMs: REBALANCE_MS, sessionTimeoutMs: SESSION_MS },
-  ...{
-    protocolType: 'consumer',
-    protocols: [{ name: 'range', metadata: bytes('m') }],
-    requireKnownMemberId: false,
-    canSkipAssignment: true,
-  },
+  memberId: '',
+  instanceId: '',
+  clientId: 'client',
+  host: '10.0.0.1',
+  rebalanceTimeoutMs: REBALANCE_MS,
+  sessionTimeoutMs: SESSION_MS,
+  protocolType: 'consumer',
+  protocols: [{ name: 'range', metadata: bytes('m') }],
+  requireKnownMemberId: false,
+  canSkipAssignment: true,
 };

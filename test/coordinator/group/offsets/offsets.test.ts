@@ -145,7 +145,11 @@ describe('commits', () => {
     const acknowledged = [{ first: 11, last: 12 }];
     const after = apply(image, commitOffsets(image, commit([[p0, at(9, { acknowledged, metadata: 'x' })]]), 2).records);
     expect(after.groups.get('g')?.offsets.get(p0)).toEqual({
-      ...{ offset: 9, leaderEpoch: 1, metadata: 'x', acknowledged, committedAtMs: 2 },
+      offset: 9,
+      leaderEpoch: 1,
+      metadata: 'x',
+      acknowledged,
+      committedAtMs: 2,
     });
   });
 

@@ -33,7 +33,11 @@ const two: TransactionIdentity = { producerId: 2, epoch: 0, serial: 1 };
 const apply = (image: GroupsImage, records: readonly GroupRecord[]): GroupsImage => applyGroupRecords(image, records).state;
 const offsetsAt = (offset: number) => new Map([[key, { offset, leaderEpoch: -1, metadata: '', acknowledged: [], rewind: true }]]);
 const write = (offset: number, transaction?: TransactionIdentity, more: Partial<Commit> = {}): Commit => ({
-  ...{ groupId: 'g', memberId: '', memberEpoch: 0, offsets: offsetsAt(offset), transaction },
+  groupId: 'g',
+  memberId: '',
+  memberEpoch: 0,
+  offsets: offsetsAt(offset),
+  transaction,
   ...more,
 });
 const commit = (transaction: TransactionIdentity): Marker => ({ ...transaction, outcome: 'commit' });

@@ -40,15 +40,26 @@ const [p0, p12] = [partitionKey(uuid(1), 0), partitionKey(uuid(2), 12)];
 /** One record of each type. No field has its empty value. */
 const everyRecord: readonly GroupRecord[] = [
   {
-    ...{ type: 'group', groupId: 'g', protocolType: 'connect', epoch: 300, assignmentEpoch: 299 },
-    ...{ assignor: 'range', metadataIndex: 2 ** 40, emptySinceMs: 2 ** 41 },
+    type: 'group',
+    groupId: 'g',
+    protocolType: 'connect',
+    epoch: 300,
+    assignmentEpoch: 299,
+    assignor: 'range',
+    metadataIndex: 2 ** 40,
+    emptySinceMs: 2 ** 41,
   },
   { type: 'classicGeneration', groupId: 'g', leader: 'c', isOver: true },
   {
     type: 'member',
     groupId: 'g',
     member: details('m', ['a', 'é'], {
-      ...{ instanceId: 'i', clientId: 'c', host: 'h', rack: 'r', rebalanceTimeoutMs: 5, sessionTimeoutMs: 6 },
+      instanceId: 'i',
+      clientId: 'c',
+      host: 'h',
+      rack: 'r',
+      rebalanceTimeoutMs: 5,
+      sessionTimeoutMs: 6,
       subscription: { topics: ['a', 'é'], pattern: 'b.*', assignor: 'client', userData: new Uint8Array([0, 255]) },
     }),
   },
@@ -72,7 +83,9 @@ const everyRecord: readonly GroupRecord[] = [
       [
         p12,
         {
-          ...{ offset: 2 ** 40, leaderEpoch: 0, metadata: 'x' },
+          offset: 2 ** 40,
+          leaderEpoch: 0,
+          metadata: 'x',
           acknowledged: [
             { first: 2 ** 40 + 1, last: 2 ** 40 + 1 },
             { first: 2 ** 40 + 5, last: 2 ** 40 + 300 },
@@ -85,7 +98,12 @@ const everyRecord: readonly GroupRecord[] = [
     type: 'classicMember',
     groupId: 'g',
     member: {
-      ...{ memberId: 'c', instanceId: 'i', clientId: 'é', host: 'h', rebalanceTimeoutMs: 300, sessionTimeoutMs: 400 },
+      memberId: 'c',
+      instanceId: 'i',
+      clientId: 'é',
+      host: 'h',
+      rebalanceTimeoutMs: 300,
+      sessionTimeoutMs: 400,
       protocols: [
         { name: 'range', metadata: new Uint8Array([0, 255]) },
         { name: 'sticky', metadata: new Uint8Array() },

@@ -24,12 +24,22 @@ const reassigning = (
 
 const ANY = 1;
 const filter = {
-  ...{ resourceTypeFilter: ANY, resourceNameFilter: null, patternTypeFilter: ANY, principalFilter: null, hostFilter: null },
-  ...{ operation: ANY, permissionType: ANY },
+  resourceTypeFilter: ANY,
+  resourceNameFilter: null,
+  patternTypeFilter: ANY,
+  principalFilter: null,
+  hostFilter: null,
+  operation: ANY,
+  permissionType: ANY,
 };
 const acl = {
-  ...{ resourceType: 2, resourceName: 'some', resourcePatternType: 3, principal: 'User:a', host: '*' },
-  ...{ operation: 3, permissionType: 3 },
+  resourceType: 2,
+  resourceName: 'some',
+  resourcePatternType: 3,
+  principal: 'User:a',
+  host: '*',
+  operation: 3,
+  permissionType: 3,
 };
 
 export const cluster: readonly Case[] = [

@@ -9,8 +9,15 @@ const groupOf = (asked: CaseContext) => asked.topic('consumers', { each: true })
 
 const beating = (what: string, changes: Partial<Written<typeof consumerGroupHeartbeat.request>>): Case =>
   requestCase(consumerGroupHeartbeat, what, (asked) => ({
-    ...{ groupId: groupOf(asked), memberId: 'first', memberEpoch: 0, instanceId: null, rackId: null, rebalanceTimeoutMs: 30_000 },
-    ...{ subscribedTopicNames: [`${asked.topic('a-topic')}-4`], serverAssignor: null, topicPartitions: [] },
+    groupId: groupOf(asked),
+    memberId: 'first',
+    memberEpoch: 0,
+    instanceId: null,
+    rackId: null,
+    rebalanceTimeoutMs: 30_000,
+    subscribedTopicNames: [`${asked.topic('a-topic')}-4`],
+    serverAssignor: null,
+    topicPartitions: [],
     ...changes,
   }));
 

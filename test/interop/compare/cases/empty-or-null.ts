@@ -32,7 +32,8 @@ export const emptyOrNull: readonly Case[] = [
     since: 6,
   },
   requestCase(createPartitions, 'empty assignments', (asked) => ({
-    ...{ timeoutMs, validateOnly: true },
+    timeoutMs,
+    validateOnly: true,
     topics: [{ name: topicOf(asked), count: 50, assignments: [] }],
   })),
   requestCase(alterPartitionReassignments, 'an empty list of replicas', (asked) => ({

@@ -47,8 +47,12 @@ const finding = (what: string, groupIdOf: (asked: CaseContext) => string): Case 
 
 const joining = (what: string, options: Partial<{ groupId: string; memberId: string; sessionTimeoutMs: number }>): Case =>
   requestCase(joinGroup, what, (asked) => ({
-    ...{ groupId: asked.topic('joined', { each: true }), sessionTimeoutMs: 10_000, rebalanceTimeoutMs: 10_000, memberId: '' },
-    ...{ protocolType: 'consumer', protocols: [{ name: 'range', metadata: new Uint8Array() }] },
+    groupId: asked.topic('joined', { each: true }),
+    sessionTimeoutMs: 10_000,
+    rebalanceTimeoutMs: 10_000,
+    memberId: '',
+    protocolType: 'consumer',
+    protocols: [{ name: 'range', metadata: new Uint8Array() }],
     ...options,
   }));
 
@@ -85,7 +89,8 @@ export const groups: readonly Case[] = [
   requestCase(syncGroup, 'a stranger', (asked) => ({ groupId: groupOf(asked), generationId: 1, memberId: 'stranger', assignments: [] })),
   requestCase(heartbeat, 'a stranger', (asked) => ({ groupId: groupOf(asked), generationId: 1, memberId: 'stranger' })),
   requestCase(leaveGroup, 'a stranger', (asked) => ({
-    ...{ groupId: groupOf(asked), memberId: 'stranger' },
+    groupId: groupOf(asked),
+    memberId: 'stranger',
     members: [{ memberId: 'stranger', groupInstanceId: null }],
   })),
   requestCase(offsetDelete, 'an offset', (asked) => ({

@@ -29,7 +29,9 @@ const PRODUCE_SINCE = 3;
 
 const producing = (what: string, batch: Uint8Array, { topic = topicOf, partition = 0 }: Place = {}, acks = QUORUM): Case => ({
   ...requestCase(produce, what, async (asked) => ({
-    ...{ transactionalId: null, acks, timeoutMs: 10_000 },
+    transactionalId: null,
+    acks,
+    timeoutMs: 10_000,
     topicData: [{ ...(await named(asked, topic(asked))), partitionData: [{ index: partition, records: [batch] }] }],
   })),
   since: PRODUCE_SINCE,
@@ -39,7 +41,13 @@ const fetching = (what: string, fetchOffset: number, { topic = topicOf, partitio
   requestCase(fetch, what, async (asked) => {
     const { name, topicId } = await named(asked, topic(asked));
     return {
-      ...{ replicaId: -1, maxWaitMs: 100, minBytes: 1, maxBytes: 1_000_000, isolationLevel: 0, sessionId: 0, sessionEpoch: -1 },
+      replicaId: -1,
+      maxWaitMs: 100,
+      minBytes: 1,
+      maxBytes: 1_000_000,
+      isolationLevel: 0,
+      sessionId: 0,
+      sessionEpoch: -1,
       topics: [{ topic: name, topicId, partitions: [{ partition, currentLeaderEpoch, fetchOffset, partitionMaxBytes: 1_000_000 }] }],
       forgottenTopicsData: [],
       rackId: '',
@@ -52,7 +60,9 @@ const MAX_TIMESTAMP = -3;
 
 const finding = (what: string, timestamp: number, { topic = topicOf, partition = 0 }: Place = {}): Case =>
   requestCase(listOffsets, what, (asked) => ({
-    ...{ replicaId: -1, isolationLevel: 0, timeoutMs: 10_000 },
+    replicaId: -1,
+    isolationLevel: 0,
+    timeoutMs: 10_000,
     topics: [{ name: topic(asked), partitions: [{ partitionIndex: partition, timestamp }] }],
   }));
 

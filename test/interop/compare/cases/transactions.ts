@@ -20,13 +20,16 @@ const starting = (what: string, transactionTimeoutMs: number, id = idOf): Case =
 
 const adding = (what: string, ...topics: ((asked: CaseContext) => string)[]): Case =>
   requestCase(addPartitionsToTxn, what, (asked) => ({
-    ...{ v3AndBelowTransactionalId: idOf(asked), v3AndBelowProducerId: stranger(asked).producerId, v3AndBelowProducerEpoch: 0 },
+    v3AndBelowTransactionalId: idOf(asked),
+    v3AndBelowProducerId: stranger(asked).producerId,
+    v3AndBelowProducerEpoch: 0,
     v3AndBelowTopics: topics.map((topic) => ({ name: topic(asked), partitions: [0] })),
   }));
 
 const committing = (what: string, topic: (asked: CaseContext) => string): Case =>
   requestCase(txnOffsetCommit, what, (asked) => ({
-    ...{ ...stranger(asked), groupId: asked.topic('a-group-of-transactions') },
+    ...stranger(asked),
+    groupId: asked.topic('a-group-of-transactions'),
     topics: [{ name: topic(asked), partitions: [{ partitionIndex: 0, committedOffset: 1, committedMetadata: '' }] }],
   }));
 
