@@ -2,52 +2,17 @@
 import { getEventListeners } from 'node:events';
 import type { DescMethod, JsonValue, MessageShape } from '@bufbuild/protobuf';
 import { describe, expect, it } from 'vitest';
-import { type ErrorCode, ErrorCodes, type FlotillaError } from '../../../src/base/errors.ts';
-import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
+import { type ErrorCode } from '../../../src/base/errors.ts';
 import type { Admin } from '../../../src/client/admin/admin.ts';
 import { Admin as Service } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { BrokerState } from '../../../src/gen/flotilla/v1/common_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../../src/gen/flotilla/v1/group_pb.ts';
 import { ScriptedBrokers, type ScriptedMessage } from '../scripted-brokers.ts';
+import { base64, collected, failure, ID, refusal, told, topic, topicId } from './fixtures.ts';
 
-const ID = 'ab'.repeat(16);
-const topicId = topicIdToBytes(ID as TopicId);
-const base64 = Buffer.from(topicId).toString('base64');
 const { method } = Service;
 
-const failure = (promise: Promise<unknown>): Promise<FlotillaError> =>
-  promise.then(
-    (value) => Promise.reject(new Error(`no error, but ${JSON.stringify(value)}`)),
-    (error) => error,
-  );
-const refusal = (code: ErrorCode, message = 'no') => ({ code: ErrorCodes[code].code, message, retriable: ErrorCodes[code].retriable });
-
-async function collected<T>(items: AsyncIterable<T>): Promise<T[]> {
-  const all: T[] = [];
-  for await (const item of items) all.push(item);
-  return all;
-}
-
-/** A topic as brokers report it, and as the SDK returns it. */
-const told = {
-  name: 'orders',
-  topicId,
-  partitions: [
-    { partition: 0, leader: 2, leaderEpoch: 7, replicas: [2, 1], recoveries: [{ generation: 1, brokerId: 2, endOffset: 5n, atMs: 99n }] },
-    { partition: 1, leader: 0, leaderEpoch: 3, replicas: [1, 3] },
-  ],
-  configs: [{ key: 'retention.ms', value: '5' }],
-};
-const topic = {
-  name: 'orders',
-  topicId: ID,
-  partitions: [
-    { partition: 0, leader: 2, leaderEpoch: 7, replicas: [2, 1], recoveries: [{ generation: 1, brokerId: 2, endOffset: 5, atMs: 99 }] },
-    { partition: 1, leader: undefined, leaderEpoch: 3, replicas: [1, 3], recoveries: [] },
-  ],
-  configs: { 'retention.ms': '5' },
-};
 const nodes = [
   { brokerId: 1, address: 'b1:9400', rack: 'a', alive: true, controller: true, state: BrokerState.DRAINING },
   { brokerId: 2, address: 'b2:9400', alive: false, state: BrokerState.DECOMMISSIONING },
@@ -553,77 +518,5 @@ describe('argument validation', () => {
       { name: 't', partitions: 1, replicas: 2 ** 31 - 1, timeoutMs: 8_000 },
       { topic: 't', timeoutMs },
     ]);
-  });
-});
-
-describe('Raft groups', () => {
-  const voters = [1, 2, 3].map((id) => ({ replicaId: BigInt(id), brokerId: id }));
-  const replica = (broker: number, partition: number) => ({
-    group: `orders/${partition}`,
-    topicId,
-    replicaId: BigInt(broker),
-    membership: 1,
-    role: 1,
-    recoverable: true,
-    nextOffset: 9n,
-    configuration: { committed: true, voters },
-  });
-
-  const unknown = { name: 'nowhere', error: refusal('UNKNOWN_TOPIC_OR_PARTITION', 'no such topic') };
-
-  /** All replicas of partition 0 are available, but only one replica of partition 1. */
-  async function open(...others: (typeof unknown)[]) {
-    const partitions = [0, 1].map((partition) => ({ partition, leader: 1, replicas: [1, 2, 3] }));
-    const brokers = new ScriptedBrokers(3, { topics: [{ ...told, partitions }, ...others] });
-    brokers.answer(method.describeReplicas, ({ group, after }, broker) => {
-      const held = [0, 1].filter((partition) => partition === 0 || broker === 1).map((partition) => replica(broker, partition));
-      return { replicas: after === '' ? held.filter((each) => group === '' || each.group === group) : [] };
-    });
-    const { admin } = await brokers.client();
-    return { brokers, admin };
-  }
-
-  it('are found by name, including the metadata log', async () => {
-    const { brokers, admin } = await open();
-    const { name, topicId, replicas } = await brokers.settle(admin.describeRaftGroup('orders/1'));
-    expect([name, topicId, replicas.map(({ brokerId }) => brokerId)]).toEqual(['orders/1', ID, [1]]);
-    expect(await brokers.settle(admin.describeRaftGroup('metadata'))).toMatchObject({ name: 'metadata', topic: undefined, partition: 0 });
-  });
-
-  it.each([
-    ['orders/2', 'UNKNOWN_TOPIC_OR_PARTITION', "Topic 'orders' has partitions 0 to 1, not 2"],
-    ['nowhere/0', 'UNKNOWN_TOPIC_OR_PARTITION', 'no such topic'],
-    ['orders', 'INVALID_REQUEST', 'orders'],
-  ])('are not found by the invalid name %s', async (name, code, message) => {
-    const { brokers, admin } = await open(unknown);
-    const error = await brokers.settle(failure(admin.describeRaftGroup(name)));
-    expect(error).toMatchObject({ code, message: expect.stringContaining(message) as string });
-  });
-
-  it('are listed without the metadata log when filtered by topic', async () => {
-    const { brokers, admin } = await open();
-    const names = async (filter?: { topic: string }) => (await collected(admin.listRaftGroups(filter))).map(({ name }) => name);
-    expect(await brokers.settle(names({ topic: 'orders' }))).toEqual(['orders/0', 'orders/1']);
-    expect(brokers.calls('DescribeReplicas').at(0)?.request).toEqual({ topic: 'orders' });
-  });
-
-  it('get a recovery plan if they cannot elect a leader, and are recovered with that plan', async () => {
-    const { brokers, admin } = await open();
-    const plan = await brokers.settle(admin.planRecovery('orders/1'));
-    expect(plan).toMatchObject({ group: 'orders/1', survivor: { brokerId: 1, endOffset: 9 }, needless: undefined });
-    expect(await brokers.settle(admin.planRecovery('orders/1', { from: 2 }))).toMatchObject({ survivor: undefined });
-    expect((await brokers.settle(admin.planRecovery('orders/0'))).needless).toMatch(/^3 of its replicas are available/);
-    expect(await brokers.settle(collected(admin.planRecoveries()))).toEqual([plan]);
-    brokers.answer(method.operate, {});
-    await brokers.settle(admin.recoverPartition(plan, { acceptDataLoss: true }));
-    expect(brokers.calls('Operate').map(({ request }) => request)).toEqual([
-      { recoverPartition: { topic: 'orders', topicId: base64, partition: 1, replicaId: '1', endOffset: '9' }, timeoutMs },
-    ]);
-  });
-
-  it('get no recovery plan for the metadata log, which has its own command', async () => {
-    const { admin } = await open();
-    const message = 'The metadata log is not a partition. Use `flotilla controller recover`.';
-    expect(await failure(admin.planRecovery('metadata'))).toMatchObject({ code: 'INVALID_REQUEST', message });
   });
 });
