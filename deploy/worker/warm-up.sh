@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a worker with TLS, a login, a connector and a lasting query once, to fill the image's compile cache. It leaves no other files.
+# Runs a worker with TLS, a login, a connector and a persistent query once, to fill the image's compile cache. It leaves no other files.
 set -euo pipefail
 mkdir /tmp/first && cd /tmp/first
 flotilla security init . --hosts 127.0.0.1 --password-file password >/dev/null

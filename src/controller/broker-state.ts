@@ -1,7 +1,7 @@
 /**
  * The states that an operator can give a broker: draining (leads nothing for a while), decommissioning (leaves permanently) and active. The
- * controller's decision records only the state. The broker then transfers its leaderships (broker/membership/drain.ts), and the controller moves its
- * replicas and removes it (evacuation.ts).
+ * controller's decision records only the state. The broker then transfers its leaderships (broker/membership/drain.ts), and the
+ * controller moves its replicas and removes it (evacuation.ts).
  *
  * A change is refused if it would weaken the cluster. A broker is drained so that it can be stopped, so the others must suffice. A broker
  * may leave only if other brokers can take its replicas. `force` skips these checks, and the change then proceeds as far as it can. The

@@ -1,6 +1,7 @@
 /**
  * Recovers a partition from a single replica, at an operator's request, after its majority is permanently lost (docs/adr/0013). These are
- * functions of the newest image, which the runtime runs on the leading controller. For the survivor's side, see broker/partition/succession.ts.
+ * functions of the newest image, which the runtime runs on the leading controller. For the survivor's side, see
+ * broker/partition/succession.ts.
  */
 import { FlotillaError } from '../base/errors.ts';
 import { OPERATIONS_LEVEL } from '../metadata/feature-levels.ts';

@@ -1,6 +1,6 @@
 /**
- * What the host knows about its raft lane to one broker (raft/frames/lanes.ts). It lets a group tell a slow answer from a lost one. It decides
- * only when to send again, step down or quiesce. It never commits an entry or confirms a read.
+ * What the host knows about its raft lane to one broker (raft/frames/lanes.ts). It lets a group tell a slow answer from a lost one.
+ * It decides only when to send again, step down or quiesce. It never commits an entry or confirms a read.
  */
 export interface LaneState {
   /** False if the broker is down, or runs a release that does not number its frames. The turns below then say nothing. */

@@ -1,4 +1,4 @@
-/** What SQL keeps in the cluster, besides `contracts/sql-state.ts`. These names are part of the stored format, and no caller may use them. */
+/** What SQL keeps in the cluster, besides `contracts/sql-state.ts`. These names are part of the stored format. No caller may use them. */
 
 /** Whoever changes the catalog takes this transactional id, and so fences any other writer. */
 export const CATALOG_WRITER = '__flotilla_sql_catalog';
