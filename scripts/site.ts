@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root, runOrExit } from './repository.ts';
 import { sidebarOf, siteFiles } from './site/pages.ts';
+import { trackedFiles } from './tracked.ts';
 
 const dependencies = { vitepress: '1.6.4', '@mermaid-js/tiny': '11.12.0' };
 const project = join(root, 'dist/site-project');
@@ -19,7 +20,7 @@ write(join(project, 'package.json'), JSON.stringify({ private: true, type: 'modu
 runOrExit(['npm', 'install', '--ignore-scripts', '--no-audit', '--no-fund'], project);
 
 rmSync(pages, { recursive: true, force: true });
-const files = siteFiles(root);
+const files = siteFiles(root, trackedFiles());
 for (const [path, content] of files) write(join(pages, path), content);
 write(
   join(pages, '.vitepress/site.json'),

@@ -8,7 +8,7 @@ export function copyTracked(to: string): void {
   for (const name of trackedFiles()) cpSync(join(root, name), join(to, name), { recursive: true });
 }
 
-function trackedFiles(): readonly string[] {
+export function trackedFiles(): readonly string[] {
   try {
     return execFileSync('git', ['ls-files', '-z'], { cwd: root, encoding: 'utf8' }).split('\0').filter(Boolean);
   } catch {

@@ -10,7 +10,8 @@ function siteOf(sources: Record<string, string>) {
     mkdirSync(dirname(directory.join(path)), { recursive: true });
     writeFileSync(directory.join(path), text);
   }
-  return siteFiles(directory.path);
+  const tracked = Object.keys(sources).filter((path) => !path.includes('untracked'));
+  return siteFiles(directory.path, tracked);
 }
 
 test('the site has what the links reach, and leaves code and other sites alone', () => {
@@ -19,6 +20,11 @@ test('the site has what the links reach, and leaves code and other sites alone',
   expect([...files.keys()]).toEqual(['index.md', 'code/index.md', 'a.png', 'code/a-ts.md']);
   expect(files.get('index.md')).toBe(`[a](/code/index.md#b) <img src="/a.png"> ${kept}`);
   expect(files.get('code/a-ts.md')).toContain('````ts\nf[0](x)\n````');
+});
+
+test('a linked folder brings no untracked file into the site', () => {
+  const files = siteOf({ 'README.md': '[a](code)', 'code/untracked.key': '' });
+  expect([...files.keys()]).toEqual(['index.md', 'code/index.md']);
 });
 
 test('a broken link fails the build', () => {

@@ -2,7 +2,7 @@
  * Collects the site's pages: the README, and all that its links reach. A linked source file or folder becomes a page too, so the site needs
  * no address of the repository.
  */
-import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 
 /** The contents of the site's sources, by path. */
@@ -18,9 +18,13 @@ interface SidebarItem {
 /** Matches code, which must stay as it is, or captures the path of a relative link. */
 const CODE_OR_LINK = /^ *```[\s\S]*?^ *```|`[^`\n]+`|(?<=\]\(|<img src=")(?![a-z]+:)([^)"#\s]+)/gm;
 const IMAGE = /\.(?:png|svg)$/;
+const HIGHLIGHTED = /\.(ts|js|json|ya?ml|sql|proto|py|go|java)$/;
 
-/** Every link in the result starts at the site's root. Throws if a link leads to no file. */
-export function siteFiles(root: string): SiteFiles {
+/**
+ * Every link in the result starts at the site's root. Throws if a link leads to no file.
+ * @param tracked A folder's page lists only these files, because others may be private.
+ */
+export function siteFiles(root: string, tracked: readonly string[]): SiteFiles {
   const files = new Map<string, string | Buffer>();
   const sources = new Set(['README.md']);
   for (const source of sources) {
@@ -32,7 +36,9 @@ export function siteFiles(root: string): SiteFiles {
       sources.add(linked);
       return `/${sitePathOf(linked)}`;
     };
-    const content = IMAGE.test(source) ? readFileSync(join(root, source)) : markdownOf(root, source).replaceAll(CODE_OR_LINK, follow);
+    const content = IMAGE.test(source)
+      ? readFileSync(join(root, source))
+      : markdownOf(root, source, tracked).replaceAll(CODE_OR_LINK, follow);
     files.set(sitePathOf(source), content);
   }
   return files;
@@ -50,13 +56,14 @@ function sitePathOf(source: string): string {
   return `${source.replaceAll('.', '-')}.md`;
 }
 
-function markdownOf(root: string, source: string): string {
+function markdownOf(root: string, source: string, tracked: readonly string[]): string {
   const path = join(root, source);
   if (source.endsWith('.md')) return readFileSync(path, 'utf8');
   const head = `---\nsearch: false\n---\n\n# ${source}\n\n`;
-  if (!source.endsWith('/')) return `${head}\`\`\`\`${posix.extname(source).slice(1)}\n${readFileSync(path, 'utf8').trimEnd()}\n\`\`\`\`\n`;
-  const entries = readdirSync(path).map((name) => `- [${name}](${name})\n`);
-  return head + entries.join('');
+  if (!source.endsWith('/'))
+    return `${head}\`\`\`\`${HIGHLIGHTED.exec(source)?.[1] ?? ''}\n${readFileSync(path, 'utf8').trimEnd()}\n\`\`\`\`\n`;
+  const names = tracked.filter((file) => file.startsWith(source)).map((file) => file.slice(source.length));
+  return head + names.map((name) => `- [${name}](${name})\n`).join('');
 }
 
 /** Has a group for each section of docs/README.md, with the pages that it is the first to link. Below `x.md` come the other pages of `x/`. */
@@ -70,7 +77,7 @@ export function sidebarOf(files: SiteFiles): SidebarItem[] {
   };
   const itemOf = (path: string): SidebarItem => {
     const page = String(files.get(path));
-    const items = takeLinks(page, path.replace(/(?:\/index)?\.md$/, '/')).map(itemOf);
+    const items = takeLinks(page, path.toLowerCase().replace(/(?:\/index)?\.md$/, '/')).map(itemOf);
     return {
       text: /^# (.*)/m.exec(page)?.[1]?.replaceAll('`', '') ?? path,
       link: `/${path}`,
