@@ -37,7 +37,7 @@ const atStart = reached(ENTRIES, [STATIC]);
 test('a broker imports only the listed folders and packages at its start', () => {
   expect(atStart).toEqual({
     folders: [
-      ...words('base broker controller coordinator gen http kafka metadata platform port'),
+      ...words('base broker contracts controller coordinator gen http http-server kafka metadata platform port'),
       ...words('queue raft record registry rpc rsm schema security server storage'),
     ],
     packages: words('@bufbuild/protobuf @grpc/grpc-js level lz4-napi pino re2js snappy'),
