@@ -66,7 +66,7 @@ function markdownOf(root: string, source: string, tracked: readonly string[]): s
   return head + names.map((name) => `- [${name}](${name})\n`).join('');
 }
 
-/** Has a group for each section of docs/README.md, with the pages that it is the first to link. Below `x.md` come the other pages of `x/`. */
+/** Has a group for each section of docs/README.md, and lists a page once. Below `x.md` come the pages of `x/` that it links. */
 export function sidebarOf(files: SiteFiles): SidebarItem[] {
   const listed = new Set(['index.md', 'docs/index.md']);
   const takeLinks = (text: string, folder: string) => {
