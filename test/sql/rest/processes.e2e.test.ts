@@ -35,7 +35,8 @@ beforeAll(async () => {
   expect((await ask(broker, 'GET /info', { headers: { 'flotilla-passive': '1' } })).text).toMatch(/"error_code":50300.*`flotilla worker`/);
   const ksql = `CREATE STREAM orders (id STRING KEY, n BIGINT) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=2);
     CREATE TABLE totals AS SELECT id, EUROS(SUM(n)) AS total FROM orders GROUP BY id;`;
-  expect(await post(broker, '/ksql', { ksql })).toMatchObject({ status: 200 });
+  const created = await post(broker, '/ksql', { ksql });
+  expect(created, created.text).toMatchObject({ status: 200 });
   // It has the same file roots as dev's worker, because the broker may pass a call to either.
   const keys = ['listeners=http://127.0.0.1:0', 'flotilla.sql.state.dir=data/sql-state', 'flotilla.connect.file.roots=.'];
   const own = keys.map((each) => `--set=${each}`);
