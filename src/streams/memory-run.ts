@@ -14,6 +14,7 @@ import { localNameOf } from './runtime/local-state.ts';
 import { MemoryDisk } from './state/disk.ts';
 import { LocalStore } from './state/local-store.ts';
 import { Cache } from './state/store.ts';
+import { cloneOf, sizeBoundOf } from './state/values.ts';
 import { IdleClock } from './task/idle-clock.ts';
 import { PartitionTime } from './task/partition-time.ts';
 import { Router } from './task/router.ts';
@@ -114,7 +115,7 @@ export class MemoryRun {
     const partition = output.partition ?? (key === null ? 0 : partitionForKey(key, this.partitionsOf(topic)));
     const offset = this.#offsets.get(`${topic}/${partition}`) ?? 0;
     this.#offsets.set(`${topic}/${partition}`, offset + 1);
-    const decoded = typed && { decoded: structuredClone({ key: typed.key, value: typed.value }) };
+    const decoded = typed && { decoded: { key: deepCopy(typed.key), value: deepCopy(typed.value) } };
     return { topic, partition, offset, timestamp, key, value, headers, ...decoded };
   }
 
@@ -338,4 +339,9 @@ export class MemoryRun {
     };
     return { monotonicMs: () => this.nowMs, wallMs: () => this.nowMs, after, soon, nextTurn: soon, uint32: () => 0 };
   }
+}
+
+/** Prefers {@link cloneOf}, because under Jest `structuredClone` returns dates and maps of another realm, which no store takes. */
+function deepCopy(value: unknown): unknown {
+  return Number.isFinite(sizeBoundOf(value)) ? cloneOf(value) : structuredClone(value);
 }

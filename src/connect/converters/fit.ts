@@ -1,5 +1,6 @@
 /** What all converters ask of Connect's data: whether a value fits its schema, and what to say if it does not. */
 import { formatValue } from '../../base/format-value.ts';
+import { isPlainObject } from '../../base/plain-object.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
 import { Decimal, MAX_DIGITS } from '../../values/decimal.ts';
 import { mismatch, refuse } from '../../values/refusals.ts';
@@ -22,9 +23,7 @@ export function dataError(thrown: unknown): unknown {
 }
 
 export function isStruct(value: unknown): value is Struct {
-  if (typeof value !== 'object' || value === null) return false;
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
+  return isPlainObject(value);
 }
 
 export function mapOf(value: Value): ReadonlyMap<Value, Value> {

@@ -5,6 +5,7 @@
  * A value that JSON represents exactly is its JSON. Any other is `~` and the JSON of a tagged form, in which strings, booleans, null and
  * finite numbers stand as they are, and everything else is an array of a tag and its content.
  */
+import { isPlainObject } from '../../base/plain-object.ts';
 import type { Serde } from '../../client/index.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { binaryOf, bytesOf } from './binary.ts';
@@ -93,12 +94,6 @@ function sorted(value: unknown): unknown {
   if (!isPlainObject(value)) return value;
   const names = Object.keys(value).sort();
   return Object.fromEntries(names.map((name) => [name, sorted(value[name])]));
-}
-
-function isPlainObject(value: unknown): value is Record<string, unknown> {
-  if (typeof value !== 'object' || value === null) return false;
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
 }
 
 /** A field that is undefined counts as absent. */
