@@ -3,6 +3,7 @@ import { FlotillaError } from '../base/errors.ts';
 import { formatValue } from '../base/format-value.ts';
 import type { Client } from '../client/index.ts';
 import { nodeCryptography } from '../platform/cryptography.ts';
+import { needNode22 } from '../platform/node-version.ts';
 import { sourcesOf, tableBehind } from './dsl/fluent.ts';
 import { checkFunction, checkName, Graph } from './dsl/graph.ts';
 import type { queried, Sources } from './dsl/types.ts';
@@ -45,7 +46,8 @@ export class StreamsApplication<Tables> {
    * Starts an instance. Instances with the same name share the work, and each record counts exactly once, whatever fails. It resolves when
    * the global tables are loaded and the instance has joined the others. Its tasks may still be restoring.
    * @throws FlotillaError STREAMS_INVALID_TOPOLOGY (an option is wrong, a topic is missing, or state would be lost), STORAGE_ERROR,
-   *   UNSUPPORTED_VERSION (the cluster is below feature level 10), REQUEST_TIMED_OUT, ABORTED, and the errors for missing rights
+   *   UNSUPPORTED_VERSION (the cluster is below feature level 10, or Node is older than 22), REQUEST_TIMED_OUT, ABORTED, and the errors
+   *   for missing rights
    */
   start(client: Client, options?: StartOptions): Promise<StreamsInstance<Tables>> {
     return this.startOn(nodeStreamsPlatform, client, options);
@@ -53,6 +55,7 @@ export class StreamsApplication<Tables> {
 
   /** @internal A simulation brings its own disks and network. */
   async startOn(platform: StreamsPlatform, client: Client, options?: StartOptions): Promise<StreamsInstance<Tables>> {
+    needNode22('flotilla/streams');
     if (typeof client?.shareTasks !== 'function')
       throw new FlotillaError('INVALID_REQUEST', `start needs the client that connect() resolves to, not ${formatValue(client)}.`);
     return StreamsInstance.start(this.#definition, client, platform, instanceSettings(options), options?.signal);
@@ -60,6 +63,7 @@ export class StreamsApplication<Tables> {
 
   /** Runs the topology in memory, for a unit test. */
   test(options?: TestDriverOptions): TestDriver<Tables> {
+    needNode22('flotilla/streams');
     return new TestDriver(this.#definition, options);
   }
 }

@@ -1,0 +1,11 @@
+import { FlotillaError } from '../base/errors.ts';
+
+/**
+ * Checks for the features and not for the version, so that other runtimes and polyfills pass.
+ * @param user the entry point that needs them, for the error message
+ * @throws FlotillaError UNSUPPORTED_VERSION
+ */
+export function needNode22(user: string): void {
+  if ('withResolvers' in Promise && 'groupBy' in Map) return;
+  throw new FlotillaError('UNSUPPORTED_VERSION', `${user} needs Node 22 or newer, and this is Node ${process.versions.node}.`);
+}
