@@ -1,10 +1,9 @@
 import { nodeCompressions, quickGzip, quickZstd } from '../platform/compression/codecs.ts';
+import { nativeCrc32c } from '../platform/crc32c.ts';
 import { nodeCryptography as cryptography } from '../platform/cryptography.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import { openChannel, processWarnings } from '../platform/process/diagnostics.ts';
 import { CompressionTable } from '../record/compression.ts';
-import { crc32c } from '../record/crc32c.ts';
-import type { Crc32c } from '../record/types.ts';
 import { zstdInJavaScript } from '../record/zstd/frames.ts';
 import { clientConnect } from '../rpc/single-stream/channel.ts';
 import { Client } from './client.ts';
@@ -23,19 +22,10 @@ import { type ConnectOptions, checkConnect } from './connect-options.ts';
 export async function connect(options: ConnectOptions): Promise<Client> {
   const { codecs = [], tls } = checkConnect(options);
   const compression = new CompressionTable([...nodeCompressions, ...codecs], [zstdInJavaScript]);
-  const batches = { compression, autoCodec: quickZstd ?? quickGzip, crc32c: await fastestCrc32c() };
+  const batches = { compression, autoCodec: quickZstd ?? quickGzip, crc32c: nativeCrc32c };
   const transport = { connect: clientConnect(tls), confidential: tls !== undefined };
   return Client.open(
     { environment: nodeEnvironment, ...transport, ...batches, cryptography, openChannel, logger: processWarnings },
     options,
   );
-}
-
-/** Uses the CPU's CRC instruction if the optional package "@node-rs/crc32" is installed. It is ten times as fast as JavaScript. */
-async function fastestCrc32c(): Promise<Crc32c> {
-  try {
-    return (await import('../platform/crc32c.ts')).nativeCrc32c;
-  } catch {
-    return crc32c;
-  }
 }

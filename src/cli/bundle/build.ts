@@ -14,8 +14,8 @@ import { BUNDLES, type BundleName, filesPart, INPUTS_PART, LINE_BYTES, linesPart
 const ALWAYS_LOADED: Readonly<Record<BundleName, readonly string[]>> = {
   start: ['cli/program', 'cli/session', 'cli/commands/start', 'server/run-broker', 'platform/state-store'],
   dev: ['cli/program', 'cli/session', 'cli/commands/dev'],
-  worker: ['cli/program', 'cli/session', 'cli/commands/worker', 'platform/crc32c'],
-  thread: ['platform/crc32c'],
+  worker: ['cli/program', 'cli/session', 'cli/commands/worker'],
+  thread: [],
 };
 
 /**
