@@ -4,13 +4,16 @@
  * - `@flotilla/client` is the SDK, for Node 20 and later. It bundles gRPC without the .proto loader, which the SDK never calls. The loader
  *   is the only dependency that would run an install script, so installing the SDK runs none.
  * - `flotilla` has the broker, the worker with its connectors, the command line, the SDK and the test kits. It needs Node 22 or later.
+ *   The command runs from ES modules in the package's root, and programs load the entry points in `lib` (entry-points.ts).
  */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
+import { build } from 'rolldown';
 import { buildBundle } from '../src/cli/bundle/build.ts';
 import { BUNDLES, shippedBundle } from '../src/cli/bundle/layout.ts';
 import { withoutTypes } from '../src/platform/web-files.ts';
+import { BROWSER, buildEntryPoints, type EntryPoints, entryPointFields } from './entry-points.ts';
 import { root, tool } from './repository.ts';
 
 interface Manifest {
@@ -18,7 +21,12 @@ interface Manifest {
   readonly version: string;
   readonly description: string;
   readonly license: string;
+  readonly repository?: unknown;
+  readonly homepage?: unknown;
+  readonly bugs?: unknown;
+  readonly exports: Readonly<Record<string, string>>;
   readonly dependencies: Readonly<Record<string, string>>;
+  readonly optionalDependencies: Readonly<Record<string, string>>;
 }
 
 const client = join(root, 'dist/client');
@@ -27,6 +35,17 @@ const modules = join(root, 'node_modules');
 const BUNDLED = '@grpc/grpc-js';
 /** gRPC loads this only on demand, for channelz and ORCA. */
 const LEFT_OUT = '@grpc/proto-loader';
+const FLIGHTS = 'cli/demo/flights.ndjson.gz';
+
+const project = readManifest(root);
+const ENTRY_POINTS: EntryPoints = Object.fromEntries(
+  Object.entries(project.exports).map(([subpath, file]) => [subpath, file.replaceAll(/^\.\/src\/|\.ts$/g, '')]),
+);
+const CLIENT_ENTRY_POINTS: EntryPoints = Object.fromEntries(
+  Object.entries(ENTRY_POINTS)
+    .filter(([subpath]) => /^\.\/(?:client|browser)/.test(subpath))
+    .map(([subpath, path]) => [subpath.replace('/client', ''), path]),
+);
 
 function readManifest(directory: string): Manifest {
   return JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest;
@@ -63,27 +82,30 @@ function bundle(name: string, leftOut: readonly string[]): void {
   for (const each of Object.keys(dependencies)) bundle(each, []);
 }
 
-const entry = (path: string) => ({ types: `./${path}.d.ts`, default: `./${path}.js` });
+/** A bundler stops at the `require` of a package that is not installed, even if it never runs. */
+function removeLoader(): void {
+  const refusal = `(() => { throw new Error('@flotilla/client has removed ${LEFT_OUT} from this file.'); })()`;
+  for (const file of ['channelz.js', 'orca.js']) {
+    const path = join(client, 'node_modules', BUNDLED, 'build/src', file);
+    writeFileSync(path, readFileSync(path, 'utf8').replace(`require('${LEFT_OUT}')`, refusal));
+  }
+}
 
-function manifestOfClient(project: Manifest): unknown {
-  const { version, license, dependencies } = project;
+function sharedFields(): object {
+  const { version, license, repository, homepage, bugs } = project;
+  return { version, license, repository, homepage, bugs, type: 'module' };
+}
+
+function manifestOfClient(): unknown {
+  const dependencies = { ...project.dependencies, ...project.optionalDependencies };
   const peers = ['lz4-napi', 'snappy', 'avsc', 're2js'];
   return {
     name: '@flotilla/client',
-    version,
     description: 'The client of Flotilla: produce, consume, administer.',
-    license,
-    type: 'module',
+    ...sharedFields(),
     sideEffects: false,
     engines: { node: '>=20' },
-    exports: {
-      '.': entry('client/index'),
-      './schemas': entry('client/schemas/index'),
-      './browser': entry('browser/index'),
-      './lz4': entry('platform/compression/lz4'),
-      './snappy': entry('platform/compression/snappy'),
-      './package.json': './package.json',
-    },
+    ...entryPointFields(CLIENT_ENTRY_POINTS),
     dependencies: {
       '@bufbuild/protobuf': dependencies['@bufbuild/protobuf'],
       [BUNDLED]: readManifest(join(modules, BUNDLED)).version,
@@ -102,8 +124,8 @@ function writeManual(directory: string): void {
       .replaceAll('](../sdk.md', '](../README.md');
   const unlinked = (text: string, kept: RegExp) =>
     text.replaceAll(/\[([^\]]*)\]\(([^)]*)\)/g, (link, label: string, target: string) => (kept.test(target) ? link : label));
-  const installed = '\n\nThe SDK needs Node 20 or newer. Installing it runs no script.\n';
-  const readme = page('sdk.md').replace(/\n\n.*is not on npm yet[\s\S]*?runs no script\.\n/, installed);
+  const installed = '## Install\n\nThe SDK needs Node 20 or newer. Installing it runs no script.\n\n';
+  const readme = page('sdk.md').replace(/^## Install\n[\s\S]*?(?=^## )/m, installed);
   writeFileSync(join(directory, 'README.md'), unlinked(readme, /^(?:https?:|#|sdk\/)/));
   mkdirSync(join(directory, 'sdk'));
   for (const name of readdirSync(join(root, 'docs/sdk'))) {
@@ -111,30 +133,17 @@ function writeManual(directory: string): void {
   }
 }
 
-function manifestOfWhole({ name, version, description, license, dependencies }: Manifest): unknown {
+function manifestOfWhole(): unknown {
+  const { name, description, dependencies, optionalDependencies } = project;
   return {
     name,
-    version,
     description,
-    license,
-    type: 'module',
+    ...sharedFields(),
     engines: { node: '>=22' },
     bin: { flotilla: 'bin/flotilla.js' },
-    exports: {
-      '.': entry('client/index'),
-      './client': entry('client/index'),
-      './client/schemas': entry('client/schemas/index'),
-      './browser': entry('browser/index'),
-      './connect': entry('connect/index'),
-      './connect/testing': entry('testing/connect/index'),
-      './sql': entry('sql/index'),
-      './streams': entry('streams/index'),
-      './testing': entry('testing/index'),
-      './client/lz4': entry('platform/compression/lz4'),
-      './client/snappy': entry('platform/compression/snappy'),
-      './package.json': './package.json',
-    },
+    ...entryPointFields(ENTRY_POINTS),
     dependencies,
+    optionalDependencies: { avsc: optionalDependencies['avsc'] },
   };
 }
 
@@ -150,19 +159,24 @@ Event streaming in TypeScript: every partition is a Raft group, and its replicat
 - \`flotilla/testing\` runs a cluster of real brokers inside a unit test.
 `;
 
-function compile(directory: string, project: string, ...options: string[]): void {
+function compile(directory: string, config: string, ...options: string[]): void {
   rmSync(directory, { recursive: true, force: true });
   const [node = '', ...tsc] = tool('typescript', 'tsc');
-  if (spawnSync(node, [...tsc, '-p', project, '--singleThreaded', ...options], { cwd: root, stdio: 'inherit' }).status !== 0)
+  if (spawnSync(node, [...tsc, '-p', config, '--singleThreaded', ...options], { cwd: root, stdio: 'inherit' }).status !== 0)
     process.exit(1);
   rewriteDeclarations(directory);
   cpSync(join(root, 'LICENSE'), join(directory, 'LICENSE'));
 }
 
-function buildClient(): string {
+async function buildClient(): Promise<string> {
+  const compiled = join(client, 'compiled');
   compile(client, 'tsconfig.client.json');
+  await buildEntryPoints(CLIENT_ENTRY_POINTS, compiled, join(client, 'lib'));
+  await build({ input: `./${BROWSER}.js`, cwd: compiled, tsconfig: false, output: { file: join(client, `${BROWSER}.js`) } });
+  rmSync(compiled, { recursive: true });
   bundle(BUNDLED, [LEFT_OUT]);
-  writeJson(join(client, 'package.json'), manifestOfClient(readManifest(root)));
+  removeLoader();
+  writeJson(join(client, 'package.json'), manifestOfClient());
   writeManual(client);
   return client;
 }
@@ -197,10 +211,12 @@ async function shipBundles(): Promise<void> {
 export async function buildFullPackage(): Promise<string> {
   // The step `types` checks these files with the same libraries.
   compile(whole, 'tsconfig.package.json', '--noCheck');
+  await buildEntryPoints(ENTRY_POINTS, whole, join(whole, 'lib'));
+  cpSync(join(root, 'src', FLIGHTS), join(whole, FLIGHTS));
   cpSync(join(root, 'bin'), join(whole, 'bin'), { recursive: true });
   copyWithoutTypes(join(root, 'src/console'), 'console');
   copyWithoutTypes(join(root, 'connectors'), 'connectors');
-  writeJson(join(whole, 'package.json'), manifestOfWhole(readManifest(root)));
+  writeJson(join(whole, 'package.json'), manifestOfWhole());
   writeFileSync(join(whole, 'README.md'), ABOUT);
   await shipBundles();
   return whole;
@@ -223,6 +239,6 @@ function pack(directory: string): void {
 
 if (import.meta.main) {
   const [wanted] = process.argv.slice(2);
-  if (wanted !== 'flotilla') pack(buildClient());
+  if (wanted !== 'flotilla') pack(await buildClient());
   if (wanted !== 'client') pack(await buildFullPackage());
 }

@@ -8,9 +8,10 @@ const require = createRequire(import.meta.url);
  * @param user the feature that needs the package, for the error message
  * @throws FlotillaError INVALID_REQUEST if the package is not installed
  */
-export function optionalPackage<Exports>(name: string, user: string): Exports {
+export function optionalPackage<Exports>(name: 'avsc' | 're2js', user: string): Exports {
   try {
-    return require(name) as Exports;
+    // A bundler needs the literal names to include the packages, and the `try` to do without them.
+    return (name === 'avsc' ? require('avsc') : require('re2js')) as Exports;
   } catch (cause) {
     if ((cause as NodeJS.ErrnoException).code !== 'MODULE_NOT_FOUND') throw cause;
     throw new FlotillaError('INVALID_REQUEST', `${user} needs the package ${name}. Run \`npm install ${name}\`.`, { cause });

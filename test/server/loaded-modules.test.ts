@@ -59,7 +59,7 @@ test('installing a broker installs only the listed dependencies', () => {
   const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { dependencies: object };
   expect(Object.keys(dependencies)).toEqual([
     ...words('@bufbuild/protobuf @codemirror/autocomplete @codemirror/commands @codemirror/state @codemirror/view'),
-    ...words('@grpc/grpc-js @marcbachmann/cel-js @node-rs/crc32 @peculiar/x509 @rgrove/parse-xml @valibot/to-json-schema avsc'),
+    ...words('@grpc/grpc-js @marcbachmann/cel-js @node-rs/crc32 @peculiar/x509 @rgrove/parse-xml @valibot/to-json-schema'),
     ...words('cli-progress cli-table3 commander croner hdr-histogram-js jose level lz4-napi picocolors pino preact prom-client re2js'),
     ...words('reflect-metadata snappy valibot ws yaml'),
   ]);

@@ -6,7 +6,6 @@ import { afterAll, beforeAll, describe, expect, expectTypeOf, test } from 'vites
 import { Client, defineTopic, FlotillaError, IncompatibleSchemaError, nullable, type Serde, string } from '../../../src/client/index.ts';
 import { avro, jsonSchema, protobuf } from '../../../src/client/schemas/index.ts';
 import { CallRegistryResponseSchema, Schemas } from '../../../src/gen/flotilla/v1/schema_pb.ts';
-import { optionalPackage } from '../../../src/platform/optional-package.ts';
 import type { Connect } from '../../../src/rpc/types.ts';
 import { frame } from '../../../src/schema/framing.ts';
 import { messageAt, readIndexes } from '../../../src/schema/protobuf/message-indexes.ts';
@@ -175,7 +174,6 @@ describe('avro', () => {
     expect(() => avro(v1, { autoRegisterSchemas: false } as never)).toThrow("no field 'autoRegisterSchemas'");
     expect(() => avro(v1, { references: [{ name: 'a', subject: 'a', version: 1 }] } as never)).toThrow('needs the schema itself');
     expect(() => avro(v1).encode({ id: 'a' })).toThrow('needs a client');
-    expect(() => optionalPackage('no-such-package', 'avro()')).toThrow('avro() needs the package no-such-package');
   });
 });
 
