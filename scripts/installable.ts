@@ -1,4 +1,4 @@
-/** Turns the repository folder into the package `flotilla`. prepare.js runs this only in the clone that npm makes to install a git URL. */
+/** Turns the repository folder into the package `flotilla`. prepare.js runs this only in the clone that is made to install a git URL. */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildFullPackage } from './pack.ts';

@@ -4,13 +4,11 @@
  *
  * - npm 10, which comes with Node 20 and 22, installs Node 24 for this platform, but removes its `node` link together with those of the
  *   other platforms. The script restores the link. Otherwise `npm test` would run on the older Node.
- * - To install flotilla from a git URL, npm makes its own clone and then packs it. The script turns that clone into the built package,
- *   because Node does not strip types under `node_modules`. package.json may change only in that clone, but npm also runs `prepare` for
- *   `npm pack` and for linked clones. `_PACOTE_NO_PREPARE_` is set only in that clone (pacote's lib/git.js, since npm 7). If a later npm
- *   renames the variable, `npm run check -- package` fails.
+ * - To install flotilla from a git URL, npm or pnpm makes its own clone and then packs it. The script turns that clone into the built
+ *   package, because Node does not strip types under `node_modules`.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, linkSync, symlinkSync } from 'node:fs';
+import { existsSync, linkSync, realpathSync, symlinkSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { pinnedNode } from '../bin/pinned-node.js';
@@ -29,7 +27,7 @@ if (node !== undefined && existsSync(commands)) {
     console.error(`Cannot link Node 24 into node_modules/.bin, so npm scripts will run on Node ${process.versions.node}: ${error.message}`);
   }
 }
-if (process.env['_PACOTE_NO_PREPARE_'] !== undefined) {
+if (isInstallersClone()) {
   if (process.env['npm_config_global'] === 'true') {
     // With --global, npm does not install the build's dependencies (https://github.com/npm/cli/issues/8440).
     console.error('npm --global cannot build a package from a git URL. Install flotilla without --global, or run it with npx and the URL.');
@@ -37,4 +35,17 @@ if (process.env['_PACOTE_NO_PREPARE_'] !== undefined) {
   }
   const { status } = spawnSync(node ?? process.execPath, [join(root, 'scripts/installable.ts')], { stdio: 'inherit' });
   process.exitCode = status ?? 1;
+}
+
+/**
+ * package.json may change only in such a clone, but `prepare` also runs in a developer's own. If a later npm or pnpm renames these
+ * variables, `npm run check -- package` fails with it.
+ */
+function isInstallersClone() {
+  const { _PACOTE_NO_PREPARE_, PNPM_SCRIPT_SRC_DIR = '', npm_command, npm_execpath = '' } = process.env;
+  // npm sets this only there (pacote's lib/git.js, since npm 7).
+  if (_PACOTE_NO_PREPARE_ !== undefined) return true;
+  // pnpm sees package-lock.json, and so runs `npm install` as a script of this folder. None of our own scripts does that.
+  const isScriptOfPnpm = existsSync(PNPM_SCRIPT_SRC_DIR) && realpathSync(PNPM_SCRIPT_SRC_DIR) === root;
+  return isScriptOfPnpm && npm_command === 'install' && basename(npm_execpath) === 'npm-cli.js';
 }
