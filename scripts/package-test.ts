@@ -4,7 +4,7 @@
  * older Node versions.
  */
 
-import { spawn, spawnSync } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,6 +20,7 @@ import { copyTracked } from './tracked.ts';
 
 const READY_WITHIN_MS = 60_000;
 const COMMAND = 'node_modules/flotilla/bin/flotilla.js';
+const PNPM = 'pnpm@12.31.0';
 const directory = mkdtempSync(join(tmpdir(), 'flotilla-package-'));
 // `npm run --silent` passes its log level on, which would hide the output that is checked here.
 const env = { ...process.env, npm_config_loglevel: 'notice', PATH: `${dirname(process.execPath)}${delimiter}${process.env['PATH'] ?? ''}` };
@@ -31,12 +32,26 @@ function holds(cwd: string, expected: RegExp, [file = '', ...args]: readonly str
   throw new Error(`${[file, ...args].join(' ')}: exit ${status}, expected ${expected}\n${error?.message ?? ''}${stdout}${stderr}`);
 }
 
-/** Creates an empty project and installs `dependency` in it. */
-function projectWith(name: string, dependency: string): string {
+function emptyProject(name: string): string {
   const project = join(directory, name);
   cpSync(join(root, 'test/package'), project, { recursive: true });
   writeFileSync(join(project, 'package.json'), '{ "type": "module" }');
+  return project;
+}
+
+/** Creates an empty project and installs `dependency` in it. */
+function projectWith(name: string, dependency: string): string {
+  const project = emptyProject(name);
   holds(project, /added/, ['npm', 'install', '--no-audit', '--no-fund', dependency]);
+  return project;
+}
+
+/** Installs from git with pnpm, and with the settings that docs/installation.md shows. */
+function pnpmProjectWith(url: string): string {
+  const project = emptyProject('pnpm');
+  const [, settings = ''] = /```yaml\n([^`]*)```/.exec(readFileSync(join(root, 'docs/installation.md'), 'utf8')) ?? [];
+  writeFileSync(join(project, 'pnpm-workspace.yaml'), settings.replace('git+https://…#COMMIT', url));
+  holds(project, /\+ flotilla/, ['npm', 'exec', '--yes', '--', PNPM, 'add', '--store-dir', join(directory, 'store'), url]);
   return project;
 }
 
@@ -48,7 +63,7 @@ function repository(): string {
   copyTracked(path);
   const git = ['git', '-c', 'user.name=test', '-c', 'user.email=test@localhost'];
   for (const args of [['init'], ['add', '--all'], ['commit', '--message', 'All']]) holds(path, /^/, [...git, ...args]);
-  return `git+${pathToFileURL(path)}`;
+  return `git+${pathToFileURL(path)}#${execFileSync('git', ['rev-parse', 'HEAD'], { cwd: path, encoding: 'utf8' }).trim()}`;
 }
 
 /** Checks that `flotilla dev` becomes ready, serves the features that it loads on demand, and stops on SIGTERM. */
@@ -114,6 +129,7 @@ async function works(project: string): Promise<void> {
   holds(project, /^streams: A 3.0\n$/, [process.execPath, 'built/streams.js']);
   holds(project, /^sql: CENTS\n$/, [process.execPath, 'built/sql.js']);
   holds(project, /^plain: hello, lz4\n$/, [process.execPath, 'plain.js']);
+  holds(project, /^forms: 11\n$/, [process.execPath, '--no-experimental-require-module', 'forms.js', 'flotilla']);
   holds(project, /^connect: 1\n$/, [process.execPath, 'connector.js']);
   holds(project, /^file-source +source .* yes /m, [process.execPath, COMMAND, 'connect', 'plugins']);
   holds(project, /flotilla topic create/, ['npx', 'flotilla', '--help']);
@@ -141,10 +157,13 @@ try {
   await works(packed);
   console.log('from the archive: installs, compiles and runs');
   // An installation from git runs the same build as the archive's.
-  const cloned = RUNS_VARIANTS ? projectWith('cloned', repository()) : undefined;
-  if (cloned !== undefined) {
+  let cloned: string | undefined;
+  if (RUNS_VARIANTS) {
+    const url = repository();
+    cloned = projectWith('cloned', url);
     await works(cloned);
-    console.log('from a git URL: installs, compiles and runs');
+    await works(pnpmProjectWith(url));
+    console.log('from a git URL, with npm and pnpm: installs, compiles and runs');
   }
   if (process.platform !== 'linux' || process.arch !== 'x64')
     console.log('ran: without older Node versions, which are tested only on Linux x64');
@@ -153,11 +172,8 @@ try {
       holds(packed, /^flotilla needs Node 2\d.*, and this is Node 1\d.*\n$/, [oldNode(major), COMMAND], 1);
     const node20 = oldNode(20);
     holds(packed, /^flotilla needs Node 22 or newer, and this is Node 20.*\n$/, [node20, COMMAND], 1);
-    holds(cloned ?? packed, /^function\n$/, [
-      node20,
-      '--eval',
-      `import('flotilla/client').then(({ connect }) => console.log(typeof connect))`,
-    ]);
+    holds(cloned ?? packed, /^forms: 11\n$/, [node20, 'forms.js', 'flotilla']);
+    holds(packed, /^$/, [node20, 'node-20.js']);
     if (cloned !== undefined) await serves(cloned, node20);
     console.log('older Node versions: rejected with a clear message, or replaced by the Node installed with the package');
   }
