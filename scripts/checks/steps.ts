@@ -192,6 +192,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       needs: [helm],
       reads: ['README.md', 'docs/README.md', 'docs/'],
     },
+    { name: 'long-toolchains', tests: long('test/package/') },
     { name: 'long-readme', commands: ['node scripts/readme-test.ts'], needs: [docker], reads: UNIT_TESTS },
     { name: 'long-kubernetes', tests: long('test/kubernetes/'), needs: [helm, kubernetes], reads: [...PLUGINS, 'deploy/'] },
     {
