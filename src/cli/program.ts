@@ -1,6 +1,7 @@
 /** The commands, their arguments and options, and their help. */
 
 import { Command, CommanderError } from 'commander';
+import { RELEASE } from '../base/release.ts';
 import type { Flags } from './access/settings.ts';
 import { defineAccessOptions } from './arguments/access-options.ts';
 import { type Choose, examples, type Run } from './arguments/choose.ts';
@@ -36,12 +37,12 @@ export async function parse(argv: readonly string[], streams: Streams): Promise<
   const program = defineProgram(streams, (run) => {
     command = run;
   });
+  // A script saved on Windows has a carriage return at the end of each line, and so at the end of the last argument.
+  const words = argv.map((text) => text.replace(/(?<=.)\r$/, ''));
+  // As a global option, it would hide the --version of the schema commands.
+  if (words[0] === '--version') words[0] = 'version';
   try {
-    // A script saved on Windows has a carriage return at the end of each line, and so at the end of the last argument.
-    await program.parseAsync(
-      argv.map((text) => text.replace(/(?<=.)\r$/, '')),
-      { from: 'user' },
-    );
+    await program.parseAsync(words, { from: 'user' });
   } catch (error) {
     if (!(error instanceof CommanderError)) throw error;
     return error.exitCode === 0 ? Exit.done : Exit.usage;
@@ -110,6 +111,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineConsume(program, choose);
   defineBench(program, choose);
   defineCompletion(program, choose);
+  defineVersion(program, choose);
   return program;
 }
 
@@ -334,4 +336,12 @@ function defineCompletion(program: Command, choose: Choose): void {
       ),
     )
     .action((shell) => choose(async (session) => (await import('./commands/completion.ts')).completion(session, shell, program)));
+}
+
+function defineVersion(program: Command, choose: Choose): void {
+  program
+    .command('version')
+    .description('Prints the version of this installation. `flotilla cluster health` shows those of the brokers')
+    .addHelpText('after', examples('flotilla version --json', 'flotilla --version'))
+    .action(() => choose(async ({ out, json }) => out.line(json ? JSON.stringify({ version: RELEASE }) : RELEASE)));
 }

@@ -1,11 +1,20 @@
 import type { Command } from 'commander';
 import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
+import { RELEASE } from '../../src/base/release.ts';
 import { defineProgram } from '../../src/cli/program.ts';
 import { UnreachableBrokerError } from '../../src/client/cluster/reachability.ts';
 import { flotilla } from './command-line.ts';
 import { FakeCluster, ordersWith } from './fake.ts';
 import { useVirtualClock } from './virtual-clock.ts';
+
+it.each([
+  ['--version', RELEASE],
+  ['version', RELEASE],
+  ['version --json', `{"version":"${RELEASE}"}`],
+])('flotilla %s prints the version', async (command, line) => {
+  expect(await flotilla(command.split(' '))).toMatchObject({ code: 0, out: `${line}\n` });
+});
 
 describe('exit codes', () => {
   it.each([
