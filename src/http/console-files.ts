@@ -14,10 +14,16 @@ import type { Exchange } from '../http-server/exchange.ts';
 import { readLibrary, readWebFile } from '../platform/web-files.ts';
 
 /** Only the SQL page loads CodeMirror and the packages that it imports. */
-const LIBRARIES = [
-  ...['preact', 'preact/hooks'],
+export const LIBRARIES = [
+  'preact',
+  'preact/hooks',
   ...['autocomplete', 'commands', 'language', 'state', 'streamparser', 'view'].map((name) => `@codemirror/${name}`),
-  ...['@lezer/common', '@lezer/highlight', '@marijn/find-cluster-break', 'crelt', 'style-mod', 'w3c-keyname'],
+  '@lezer/common',
+  '@lezer/highlight',
+  '@marijn/find-cluster-break',
+  'crelt',
+  'style-mod',
+  'w3c-keyname',
 ];
 const SOURCE = /^\/console\/src\/((?:(?:console|browser|base|contracts|sql\/syntax)(?:\/[a-z\d-]+)+|sql\/errors)\.(?:[jt]s|css|svg))$/;
 
