@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { constants, type Stats } from 'node:fs';
 import { access, copyFile, type FileHandle, lstat, mkdir, open, readdir, rename, unlink } from 'node:fs/promises';
 import { extname, join } from 'node:path';
-import { ConnectorError, type Context, compilePattern, fileError } from 'flotilla/connect';
+import { ConnectorError, type Context, compilePattern, fileError, OutageError } from 'flotilla/connect';
 import { hasKnownEnding } from './records.ts';
 import type { Config } from './settings.ts';
 
@@ -129,6 +129,8 @@ async function move(path: string, folder: string, name: string): Promise<void> {
   if ((await lstat(target).catch(unlessMissing)) !== undefined)
     target = join(folder, `${name.slice(0, name.length - ending.length).slice(0, 60)}.${randomUUID()}${ending}`);
   await rename(path, target).catch(async (error: NodeJS.ErrnoException) => {
+    if (process.platform === 'win32' && (error.code === 'EPERM' || error.code === 'EACCES'))
+      throw new OutageError(`Windows refuses to move ${name}. A virus scanner may have it open, or the worker's user lacks the right.`);
     if (error.code !== 'EXDEV') return unlessMissing(error);
     await copyFile(path, target, constants.COPYFILE_EXCL);
     const copy = await open(target, 'r');
