@@ -12,7 +12,7 @@ import { parse } from '../src/cli/program.ts';
 const pagesIn = (folder: string, recursive = true) =>
   readdirSync(join(root, folder), { recursive, encoding: 'utf8' })
     .filter((name) => name.endsWith('.md') && !name.includes('node_modules'))
-    .map((name) => join(folder, name));
+    .map((name) => join(folder, name).replaceAll('\\', '/'));
 /** The pages for users. */
 const manual = [...pagesIn('.', false), ...['docs', 'deploy', 'examples'].flatMap((folder) => pagesIn(folder))];
 const pages = [...manual, ...pagesIn('src'), ...pagesIn('test')];
@@ -126,7 +126,7 @@ describe('the documentation', () => {
     const reached = new Set(['README.md']);
     for (const page of reached) {
       for (const [, target = ''] of read(page).matchAll(/\]\(([^)\s#]+)/g)) {
-        const path = relative(root, join(root, dirname(page), target));
+        const path = relative(root, join(root, dirname(page), target)).replaceAll('\\', '/');
         const file = path.endsWith('.md') ? path : `${path.replace(/\/$/, '')}/README.md`;
         if (!/^[a-z]+:/.test(target) && existsSync(join(root, file))) reached.add(file);
       }

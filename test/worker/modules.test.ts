@@ -1,5 +1,5 @@
 import { realpathSync, symlinkSync } from 'node:fs';
-import { relative } from 'node:path';
+import { normalize, relative } from 'node:path';
 import { expect, test } from 'vitest';
 import { installPackage } from '../../src/worker/plugins/install.ts';
 import { findModules } from '../../src/worker/plugins/modules.ts';
@@ -33,9 +33,9 @@ test('plugins are single modules, folders and installed packages, and none outsi
     ['a.ts', 'a.ts'],
     ['b.cjs', 'b.cjs'],
     ['link.js', expect.stringContaining('leads out of')],
-    ['folder', 'folder/lib/main.js'],
+    ['folder', normalize('folder/lib/main.js')],
     ['wrong', expect.stringContaining('is not JSON')],
-    ['@a/b', 'node_modules/@a/b/m.js'],
+    ['@a/b', normalize('node_modules/@a/b/m.js')],
     ['gone', expect.stringContaining('is missing')],
   ]);
 });
