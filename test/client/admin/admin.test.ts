@@ -2,7 +2,7 @@
 import { getEventListeners } from 'node:events';
 import type { DescMethod, JsonValue, MessageShape } from '@bufbuild/protobuf';
 import { describe, expect, it } from 'vitest';
-import { type ErrorCode } from '../../../src/base/errors.ts';
+import type { ErrorCode } from '../../../src/base/errors.ts';
 import type { Admin } from '../../../src/client/admin/admin.ts';
 import { Admin as Service } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { BrokerState } from '../../../src/gen/flotilla/v1/common_pb.ts';
