@@ -107,6 +107,10 @@ export class Instances<Tables> {
     this.kill(id);
   }
 
+  diskOf(id: number): StateDisk {
+    return this.#disks.get(id)!;
+  }
+
   wipe(id: number): void {
     this.#disks.delete(id);
   }

@@ -10,6 +10,7 @@ import type { Producer, RecordMetadata, Transaction } from '../../client/index.t
 import { incidentKey, incidentText, type Losses, sumOfLosses } from '../../contracts/incidents.ts';
 import { streamsNames } from '../../contracts/streams-state.ts';
 import type { KeyCheck } from '../deploy/key-check.ts';
+import { bytesOf } from '../state/binary.ts';
 import type { Outputs, PackedOutput } from '../task/outputs.ts';
 import { deadLetterTopicsOf } from '../task/policy.ts';
 import { Router } from '../task/router.ts';
@@ -74,9 +75,11 @@ export class Committer {
     progress: ProgressUpdate,
     signal: AbortSignal,
   ): Promise<void> {
-    const { application, state, incidents } = this.#context;
+    const { application, environment, state, incidents } = this.#context;
     const { partition } = this.#id;
     const lastRecords: (Promise<RecordMetadata> | undefined)[] = [];
+    // After a restore, an equal change may get the same offset. This random header tells the two apart.
+    const headers = [{ key: 'commit.id', value: bytesOf(String(environment.uint32())) }];
     const totals = losses !== undefined || this.hasUnwrittenLosses ? await this.#totalsWith(losses, signal) : undefined;
     const write = async (tx: Transaction) => {
       const lastOutputs = await this.#writeOutputs(tx, outputs, progress.ends);
@@ -84,8 +87,8 @@ export class Committer {
         let left = changes[at]?.length ?? 0;
         for (const { key, value } of changes[at] ?? []) {
           const record = { key, value, partition, headers: null, timestamp: -1 };
-          // The offset of the last record is the store's new checkpoint.
-          if (--left === 0) lastRecords[at] = tx.send(topic, record);
+          // The last record is the store's new checkpoint.
+          if (--left === 0) lastRecords[at] = tx.send(topic, { ...record, headers });
           else while (!tx.enqueue(topic, record)) await tx.ready();
         }
       }
@@ -101,10 +104,11 @@ export class Committer {
     await this.#producer.transaction(write, { signal });
     const written = await Promise.all(lastRecords);
     for (const [at, changelog] of this.#changelogs.entries()) {
-      const last = written[at];
-      if (last === undefined) continue;
+      const sent = written[at];
+      const change = changes[at]?.at(-1);
+      if (sent === undefined || change === undefined) continue;
       for (const { key, value } of changes[at] ?? []) changelog.store.apply(key, value);
-      advance(this.#context, changelog, partition, last.offset + 1, true);
+      advance(this.#context, changelog, { partition, offset: sent.offset + 1, last: { ...sent, ...change, headers } }, true);
     }
     await state.relieve();
   }

@@ -1,8 +1,9 @@
 /** Copies a partition into a local store. Restores, standbys and global tables all work this way. */
 import { onAbort, throwIfAborted } from '../../base/abort.ts';
+import { type RecordContent, recordChecksum } from '../../base/record-checksum.ts';
 import type { Topic } from '../../client/index.ts';
 import { textOf } from '../state/binary.ts';
-import type { LocalStore } from '../state/local-store.ts';
+import type { LastRecord, LocalStore } from '../state/local-store.ts';
 import type { StoreChange } from '../state/store.ts';
 import type { SourceRecord } from '../topology/node.ts';
 import { type Context, shareOf } from './context.ts';
@@ -27,9 +28,12 @@ export interface Progress {
   end: number;
 }
 
+type Copied = RecordContent & { readonly offset: number };
+
 const DEFAULT_TOMBSTONE_MS = 86_400_000;
 const IDLE_POLL_MS = 1_000;
 const TURN_MS = 10;
+const CHECK_CREDIT_BYTES = 64 << 10;
 
 export function changelogOf(topic: string, store: LocalStore): Followed {
   return { topic, store, changeOf: ({ key, value }) => (key === null ? undefined : { key: textOf(key), value: value && textOf(value) }) };
@@ -40,11 +44,12 @@ export function changelogOf(topic: string, store: LocalStore): Followed {
  * date. With `read_uncommitted`, the end includes open transactions, so a restore waits for their outcome.
  */
 export async function prepare(
-  { client, environment, log, application, topicOf }: Context,
+  context: Context,
   { topic, store }: Followed,
   partitions: readonly number[],
   options: { readonly signal: AbortSignal; readonly isolation: 'read_committed' | 'read_uncommitted' },
 ): Promise<Progress[]> {
+  const { client, environment, log, application, topicOf } = context;
   const offsetsAt = (at: 'beginning' | 'end') =>
     client.admin.listOffsets(
       partitions.map((partition) => ({ topic, partition, at })),
@@ -52,7 +57,7 @@ export async function prepare(
     );
   const [starts, ends] = await Promise.all([offsetsAt('beginning'), offsetsAt('end')]);
   const { topicId, configs } = topicOf(topic);
-  const flawOf = ({ offsets, atMs, topicId: copied }: NonNullable<LocalStore['checkpoint']>) => {
+  const flawOf = async ({ offsets, lastRecords, atMs, topicId: copied }: NonNullable<LocalStore['checkpoint']>) => {
     if (copied !== topicId) return 'it is a copy of an earlier topic';
     const isOld = environment.wallMs() - atMs > Number(configs['delete.retention.ms'] ?? DEFAULT_TOMBSTONE_MS);
     for (const [at, partition] of partitions.entries()) {
@@ -60,10 +65,16 @@ export async function prepare(
       if (offset !== undefined && (offset < start || offset > end)) return 'the topic no longer has its offset';
       // The one offset that a current copy may lack is a marker.
       if (offset !== undefined && isOld && offset < end - 1) return 'compaction may have removed deletes that it lacks';
+      const last = lastRecords?.[partition];
+      if (offset === undefined || last === undefined) continue;
+      // A restore or a recovery gives offsets to other records. If compaction has removed this one, nothing shows that there was none.
+      const from = Math.max(start, last?.offset ?? start);
+      const found = await lastRecordOf(context, { topic, partition, from, to: offset }, options.signal);
+      if (found?.offset !== last?.offset || found?.checksum !== last?.checksum) return 'the topic no longer has its last record';
     }
     return undefined;
   };
-  const reason = store.checkpoint && flawOf(store.checkpoint);
+  const reason = store.checkpoint && (await flawOf(store.checkpoint));
   if (reason !== undefined) {
     log.info('streams.store-discarded', { application, store: store.name, reason });
     await store.clear();
@@ -74,19 +85,51 @@ export async function prepare(
   });
 }
 
-/** Notes that the store has all of a partition before `offset`. */
+/** Returns the last committed record from `from` to before `to`. It waits for the outcome of their transactions. */
+async function lastRecordOf(
+  { client, environment }: Context,
+  { topic, partition, from, to }: { readonly topic: string; readonly partition: number; readonly from: number; readonly to: number },
+  signal: AbortSignal,
+): Promise<LastRecord | undefined> {
+  const wakeup = new Wakeup(environment);
+  const reader = new PartitionReader(client, environment, { topic, partition, from, creditBytes: CHECK_CREDIT_BYTES }, wakeup.wake);
+  let last: SourceRecord | undefined;
+  try {
+    while (reader.offset < to) {
+      throwIfAborted(signal);
+      const record = reader.peek();
+      if (record === undefined) {
+        reader.refresh();
+        await wakeup.wait(BEHIND_POLL_MS);
+      } else {
+        if (record.offset < to) last = record;
+        reader.shift();
+      }
+    }
+    return last && noteOf(last);
+  } finally {
+    reader.close();
+  }
+}
+
+function noteOf(record: Copied): LastRecord {
+  return { offset: record.offset, checksum: recordChecksum(record) };
+}
+
+/** Notes that the store has all of a partition before `offset`. `last` is the last record that it has got since the previous call. */
 export function advance(
   { environment, topicOf }: Context,
   { topic, store }: Followed,
-  partition: number,
-  offset: number,
+  { partition, offset, last }: { readonly partition: number; readonly offset: number; readonly last: Copied | undefined },
   isCurrent: boolean,
 ): void {
-  const { offsets, atMs } = store.checkpoint ?? {};
+  const { offsets, lastRecords, atMs } = store.checkpoint ?? {};
+  const earlier = offsets?.[partition] === undefined ? null : lastRecords?.[partition];
   const nowMs = Math.floor(environment.wallMs());
   store.checkpoint = {
     topicId: topicOf(topic).topicId,
     offsets: { ...offsets, [partition]: offset },
+    lastRecords: { ...lastRecords, [partition]: last === undefined ? earlier : noteOf(last) },
     atMs: isCurrent ? nowMs : (atMs ?? nowMs),
   };
 }
@@ -113,13 +156,15 @@ export async function follow(
   const release = onAbort(signal, wakeup.wake);
   try {
     for (let turnAtMs = environment.monotonicMs(); ; throwIfAborted(signal)) {
+      let last: SourceRecord | undefined;
       for (let record = reader.peek(); record !== undefined; record = reader.peek()) {
         const change = changeOf(record);
         if (change !== undefined) store.apply(change.key, change.value);
+        last = record;
         reader.shift();
       }
       const { offset, lag } = reader;
-      if (offset > progress.offset) advance(context, followed, partition, offset, lag === 0);
+      if (offset > progress.offset) advance(context, followed, { partition, offset, last }, lag === 0);
       progress.offset = offset;
       progress.end = Math.max(progress.end, offset + (lag ?? 0));
       await state.relieve();

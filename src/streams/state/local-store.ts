@@ -8,11 +8,19 @@
  */
 import { type Entry, type KeyRange, type StateDisk, withPrefix } from './disk.ts';
 
+export interface LastRecord {
+  readonly offset: number;
+  /** See `recordChecksum`. */
+  readonly checksum: number;
+}
+
 export interface Checkpoint {
   /** Tells a topic from an earlier one with the same name. */
   readonly topicId: string;
   /** The next offset to read, by partition. */
   readonly offsets: Readonly<Record<number, number>>;
+  /** The last record that was copied, by partition, or null if there was none. Earlier versions did not note it. */
+  readonly lastRecords?: Readonly<Record<number, LastRecord | null | undefined>>;
   /** When the copy was last known to be current, in milliseconds since the epoch. */
   readonly atMs: number;
 }

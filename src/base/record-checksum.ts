@@ -1,0 +1,35 @@
+import { crc32 } from './crc32.ts';
+
+type Part = Uint8Array | string | null;
+
+export interface RecordContent {
+  readonly timestamp: number;
+  readonly key: Part;
+  readonly value: Part;
+  readonly headers: readonly { readonly key: string; readonly value: Part }[];
+}
+
+const encoder = new TextEncoder();
+const number = new DataView(new ArrayBuffer(8));
+const numberBytes = new Uint8Array(number.buffer);
+
+/**
+ * Tells a record from another that got its offset after a restore. The results are stored, so it must never change: it is the CRC-32 of
+ * the timestamp, and of the length and bytes of each other part. A number is a big-endian double, text is UTF-8, and null has length -1.
+ */
+export function recordChecksum({ timestamp, key, value, headers }: RecordContent): number {
+  let crc = withPart(withPart(withNumber(0, timestamp), key), value);
+  for (const header of headers) crc = withPart(withPart(crc, header.key), header.value);
+  return crc;
+}
+
+function withNumber(crc: number, value: number): number {
+  number.setFloat64(0, value);
+  return crc32(numberBytes, 0, numberBytes.length, crc);
+}
+
+function withPart(crc: number, part: Part): number {
+  if (part === null) return withNumber(crc, -1);
+  const bytes = typeof part === 'string' ? encoder.encode(part) : part;
+  return crc32(bytes, 0, bytes.length, withNumber(crc, bytes.length));
+}
