@@ -97,6 +97,15 @@ export interface SinkContext<Config> extends TaskContext<Config> {
    * begin again at 0. So a sink that recognizes repeats by their offsets must store the id with them.
    */
   topicId(origin: SinkPartition): string;
+  /** Returns a 32-bit checksum of a record of this `write`, as the topic has it. No converter or transform changes it. */
+  checksum(record: SinkRecord): number;
+  /**
+   * Whether a restore or a recovery has discarded a record that the sink stored from a partition of this `write`. Other records then get
+   * its offsets, so ask about the last stored record before you skip any. It is true only on proof: the partition ends before the record,
+   * or has one with another {@link checksum} in its place. It is false if retention or compaction has removed that place.
+   * @throws an outage if the cluster does not answer
+   */
+  isDiscarded(stored: Position, checksum: number | undefined): Promise<boolean>;
   /**
    * Describes all that comes before the sink: the isolation level, the converters and the transforms. If the text changes, the same offsets
    * may bring other records. It leaves out passwords, but may have the values of placeholders, so store only a hash of it.

@@ -2,6 +2,7 @@
 import { abortable, onAbort, throwIfAborted } from '../../base/abort.ts';
 import { must } from '../../base/assert.ts';
 import { pause } from '../../base/pause.ts';
+import { recordChecksum } from '../../base/record-checksum.ts';
 import type { ReceivedBatch, ReceivedRecord, Record as StoredRecord, Subscription } from '../../client/index.ts';
 import { MISSING_TOPICS } from '../../contracts/connect-losses.ts';
 import type { SinkContext, SinkDefinition } from '../api/connector.ts';
@@ -15,6 +16,7 @@ import { Backlog } from './backlog.ts';
 import { isRefusedLogin } from './blame.ts';
 import { conversionOf } from './conversion.ts';
 import { DeadLetters } from './dead-letters.ts';
+import { isDiscarded } from './discarded.ts';
 import { HeldRecords } from './held-records.ts';
 import { Pipeline } from './pipeline.ts';
 import { SinkLosses } from './sink-losses.ts';
@@ -152,8 +154,9 @@ class SinkWriter {
   #state: unknown;
   /** The next write. */
   #records: SinkRecord[] = [];
-  /** The stored form of each of those records. It is decoded again for the first rejection, because keeping it would be costly. */
-  #stored: Map<SinkRecord['origin'], StoredRecord | undefined> | undefined;
+  /** The stored form of each of those records. Most sinks never ask for one, so the map is built on demand. */
+  #stored: [SinkRecord['origin'], StoredRecord][] = [];
+  #storedByOrigin: Map<SinkRecord['origin'], StoredRecord> | undefined;
   /** A sink that retries a write may reject a record again. */
   readonly #rejected = new Set<StoredRecord>();
   /** The records that the sink has taken, and the bytes that were converted, since the last flush. */
@@ -175,6 +178,8 @@ class SinkWriter {
       reject: (record, error) => this.#reject(record, error, false),
       skip: (record, error) => this.#reject(record, error, true),
       topicId: (origin) => this.held.topicIdOf(origin),
+      checksum: ({ origin }) => recordChecksum(this.#storedOf(origin, 'asked for the checksum of')),
+      isDiscarded: (stored, checksum) => isDiscarded(attempt, this.held.topicIdOf(stored), stored, checksum),
       conversion: conversionOf(attempt.resolved),
       isStale: () => this.#isStale(),
       ignore: ({ origin }, cause) => this.losses.add('ignored', this.held.topicIdOf(origin), origin, () => ({ cause, remedy: IGNORED })),
@@ -248,7 +253,9 @@ class SinkWriter {
         record = await this.#recover(batch, stored, error);
       }
       this.#bytes += (stored.key?.length ?? 0) + (stored.value?.length ?? 0);
-      if (record !== null) this.#records.push(record);
+      if (record === null) continue;
+      this.#records.push(record);
+      this.#stored.push([record.origin, stored]);
     }
     this.#converted.push(batch);
     this.#current = undefined;
@@ -269,7 +276,7 @@ class SinkWriter {
     if (this.#isStale()) throw new OutageError('A partition has moved to another task.');
     if (this.#records.length > 0) await this.#answer('write', this.#plugin.write(this.#records, this.#context, this.#state), signal);
     this.#taken += this.#records.length - this.#rejected.size;
-    [this.#records, this.#stored] = [[], undefined];
+    [this.#records, this.#stored, this.#storedByOrigin] = [[], [], undefined];
     this.#rejected.clear();
   }
 
@@ -304,18 +311,16 @@ class SinkWriter {
 
   #reject({ origin }: SinkRecord, error: Error, isTolerated: boolean): void {
     if (!isTolerated && (isOutage(error) || isRefusedLogin(error))) throw error;
-    this.#stored ??= this.#decodeAgain();
-    const stored = this.#stored.get(origin);
-    if (stored === undefined) throw new ConnectorError('The sink rejected a record that is not in the batch that it is writing.');
+    const stored = this.#storedOf(origin, 'rejected');
     if (this.#rejected.has(stored)) return;
     this.#deadLetters.add(origin, stored, { stage: 'TASK_PUT', className: classOf(this.#plugin), title: 'The sink', error, isTolerated });
     this.#rejected.add(stored);
   }
 
-  #decodeAgain(): Map<SinkRecord['origin'], StoredRecord | undefined> {
-    const keyOf = ({ topic, partition }: Omit<SinkRecord['origin'], 'offset'>, offset: number) => `${topic} ${partition} ${offset}`;
-    const batches = this.#current === undefined ? this.#converted : [...this.#converted, this.#current.batch];
-    const all = new Map(batches.flatMap((batch) => batch.records.map((stored) => [keyOf(batch, stored.offset), stored])));
-    return new Map(this.#records.map(({ origin }) => [origin, all.get(keyOf(origin, origin.offset))]));
+  #storedOf(origin: SinkRecord['origin'], deed: string): StoredRecord {
+    this.#storedByOrigin ??= new Map(this.#stored);
+    const stored = this.#storedByOrigin.get(origin);
+    if (stored === undefined) throw new ConnectorError(`The sink ${deed} a record that is not in the batch that it is writing.`);
+    return stored;
   }
 }

@@ -1,0 +1,53 @@
+/** Finds out whether a restore or a partition recovery has discarded a record that a sink stored. */
+import { recordChecksum } from '../../base/record-checksum.ts';
+import type { Position } from '../api/destination.ts';
+import { type Attempt, jobContextOf } from './attempt.ts';
+
+const CREDIT_BYTES = 64 << 10;
+
+/** See `SinkContext.isDiscarded`. */
+export async function isDiscarded(attempt: Attempt, topicId: string, position: Position, checksum: number | undefined): Promise<boolean> {
+  if (!(await differs(attempt, position, checksum))) return false;
+  // A topic that was created again meanwhile says nothing about the records in hand.
+  const [found] = await attempt.client.admin.listTopics({ names: [position.topic], internal: true, signal: attempt.signal });
+  return found?.topicId === topicId;
+}
+
+/** It reads aborted records too, because the sink's isolation level may have changed. */
+async function differs(attempt: Attempt, position: Position, checksum: number | undefined): Promise<boolean> {
+  const { client, rights, signal } = attempt;
+  const { topic, partition, offset } = position;
+  await rights.require('read', 'topic', topic, signal);
+  const options = { signal, isolation: 'read_uncommitted' } as const;
+  // The answer is linearizable, so it is past every record that anybody has read.
+  const [end] = await client.admin.listOffsets([{ topic, partition, at: 'end' }], options);
+  if (end !== undefined && offset >= end) return true;
+  if (checksum === undefined) return false;
+  let isExpired = false;
+  await using consumer = client.consumer({
+    ...options,
+    topics: [{ topic, partitions: [partition] }],
+    from: { offset },
+    until: 'end',
+    creditBytes: CREDIT_BYTES,
+    onOutOfRange: 'end',
+    onGap: () => {
+      isExpired = true;
+    },
+  });
+  const { done, value: record } = await consumer[Symbol.asyncIterator]().next();
+  if (!done && record.offset === offset) return recordChecksum(record) !== checksum;
+  if (!isExpired) await warnUnlessCompacted(attempt, position);
+  return false;
+}
+
+/** A consumer cannot tell a transaction's marker from a record that was compacted under an earlier cleanup.policy. */
+async function warnUnlessCompacted(attempt: Attempt, { topic, partition, offset }: Position): Promise<void> {
+  const [found] = await attempt.client.admin.listTopics({ names: [topic], internal: true, signal: attempt.signal });
+  if (found?.configs['cleanup.policy']?.includes('compact')) return;
+  jobContextOf(attempt).warn(
+    'discarded',
+    `The sink has stored offset ${offset} of ${topic}-${partition}, where the topic has no record. If the topic was never compacted, ` +
+      'a restore or a recovery has discarded it, and the sink skips the new records before it. Write them to a new destination.',
+  );
+}
