@@ -2,17 +2,18 @@
  * A file's mark says who wrote the file, and which records it has. It is `LAST TOPIC-ID CONNECTOR [PROOF]`, with the connector's name
  * escaped as in a URL. The first offset is in the file's name. `PROOF` is one of these:
  *
- *   runs:3,2,1    From the first offset on, the file has 3 records, lacks 2, and has 1.
- *   routing:HASH  That list is too long. Each record from the first to the last is stored if this routing sends it to the directory.
+ *   runs:3,2,1,SUM    From the first offset on, the file has 3 records, lacks 2, and has 1.
+ *   routing:HASH_SUM  That list is too long. Each record from the first to the last is stored if this routing sends it to the directory.
  *
- * A mark without a proof, as earlier versions wrote it, vouches only for the first record and the last.
+ * `SUM` is the checksum of the last record. Earlier versions wrote none, and read it as a last gap or as another routing.
+ * A mark without a proof, as the earliest wrote it, or with an empty `HASH`, vouches only for the first record and the last.
  */
 import { assert } from '../../base/assert.ts';
 import { fingerprintOf } from '../config/fingerprint.ts';
 
 /** S3 allows 2 KB for all of a file's metadata. */
 const MAX_RUNS_LENGTH = 512;
-const MARK = /^(\d+) (\S+ \S+)(?: runs:([\d,]+)| routing:(\w+))?$/;
+const MARK = /^(\d+) (\S+ \S+)(?: runs:([\d,]+)| routing:([^\W_]*)(?:_(\d+))?)?$/;
 
 /** The offsets of a file that is being written. */
 export class Offsets {
@@ -38,10 +39,10 @@ export class Offsets {
     this.last = offset;
   }
 
-  mark(writer: string, routing: string | undefined): string {
+  mark(writer: string, routing: string | undefined, checksum: number): string {
     const start = `${this.last} ${writer}`;
-    if (this.#runs.length <= MAX_RUNS_LENGTH) return `${start} runs:${this.#runs}${this.last + 1 - this.#runStart}`;
-    return routing === undefined ? start : `${start} routing:${routing}`;
+    if (this.#runs.length <= MAX_RUNS_LENGTH) return `${start} runs:${this.#runs}${this.last + 1 - this.#runStart},${checksum}`;
+    return `${start} routing:${routing ?? ''}_${checksum}`;
   }
 }
 
@@ -50,6 +51,8 @@ export type OffsetRange = readonly [first: number, last: number];
 
 export interface Mark {
   readonly last: number;
+  /** That of the last record. */
+  readonly checksum: number | undefined;
   /** `TOPIC-ID CONNECTOR` */
   readonly writer: string;
   /** A record for the file's directory is stored if it is in one of these. */
@@ -58,18 +61,23 @@ export interface Mark {
 
 /** `routing` is that of the task that asks. Returns undefined for a text that is no mark. */
 export function parseMark(text: string, first: number, routing: string | undefined): Mark | undefined {
-  const [, end, writer, runs, itsRouting] = MARK.exec(text) ?? [];
+  const [, end, writer, runs, itsRouting, sum] = MARK.exec(text) ?? [];
   if (writer === undefined) return undefined;
   const last = Number(end);
-  if (runs !== undefined) return { last, writer, proven: rangesOf(first, runs) };
-  if (routing !== undefined && routing === itsRouting) return { last, writer, proven: [[first, last]] };
-  return { last, writer, proven: [first, last].map((offset) => [offset, offset]) };
+  if (runs !== undefined) {
+    const numbers = runs.split(',').map(Number);
+    const checksum = numbers.length % 2 === 0 ? numbers.pop() : undefined;
+    return { last, checksum, writer, proven: rangesOf(first, numbers) };
+  }
+  const checksum = sum === undefined ? undefined : Number(sum);
+  if (routing !== undefined && routing === itsRouting) return { last, checksum, writer, proven: [[first, last]] };
+  return { last, checksum, writer, proven: [first, last].map((offset) => [offset, offset]) };
 }
 
-function rangesOf(first: number, runs: string): OffsetRange[] {
+function rangesOf(first: number, runs: readonly number[]): OffsetRange[] {
   const ranges: OffsetRange[] = [];
   let start = first;
-  for (const [at, length] of runs.split(',').map(Number).entries()) {
+  for (const [at, length] of runs.entries()) {
     if (at % 2 === 0) ranges.push([start, start + length - 1]);
     start += length;
   }

@@ -4,12 +4,12 @@
  * always proves its file's first record, so no new file needs the name of an old one.
  */
 import { concurrently } from '../../base/concurrently.ts';
-import type { SinkContext } from '../api/connector.ts';
+import type { SinkContext, SinkPartition } from '../api/connector.ts';
 import { ConnectorError, OutageError } from '../api/errors.ts';
 import type { FileStore } from '../api/file-store.ts';
 import type { Schema } from '../api/record.ts';
 import type { FileFormat, RowWriter } from './formats/format.ts';
-import { type OffsetRange, type Offsets, parseMark } from './mark.ts';
+import { type Mark, type OffsetRange, type Offsets, parseMark } from './mark.ts';
 import { type FileName, joined, parseName } from './paths.ts';
 import type { SinkConfig } from './settings.ts';
 import type { SpooledRows } from './spool.ts';
@@ -19,6 +19,8 @@ export interface OpenFile {
   readonly writer: RowWriter;
   readonly rows: SpooledRows;
   readonly offsets: Offsets;
+  /** That of its last record. It is set at the end of each write. */
+  checksum: number;
   /** It ends when the clock, or the time of its partition, gets here. */
   readonly endWallMs: number;
   readonly endTimeMs: number;
@@ -32,6 +34,12 @@ export interface Target {
   readonly namesLastOffset: boolean;
   /** See `routingOf`. Undefined if a record that is read again may go to another directory. */
   readonly routing: string | undefined;
+}
+
+export interface Origin extends SinkPartition {
+  /** Its name in the names of files. */
+  readonly source: string;
+  readonly topicId: string;
 }
 
 interface Listed extends FileName {
@@ -49,6 +57,7 @@ export class Series {
   readonly finished: OpenFile[] = [];
   readonly #target: Target;
   readonly #directory: string;
+  readonly #partition: SinkPartition;
   readonly #source: string;
   readonly #writer: string;
   /** The stored files that the records have not reached, newest first. Undefined until they are listed. */
@@ -56,9 +65,10 @@ export class Series {
   /** What the other files prove, latest first. */
   #proven: OffsetRange[] = [];
 
-  constructor(target: Target, directory: string, source: string, topicId: string) {
+  constructor(target: Target, directory: string, { topic, partition, source, topicId }: Origin) {
     this.#target = target;
     this.#directory = directory;
+    this.#partition = { topic, partition };
     this.#source = source;
     this.#writer = `${topicId} ${encodeURIComponent(target.context.name)}`;
   }
@@ -100,26 +110,39 @@ export class Series {
   async store(): Promise<void> {
     const { context, store, format, namesLastOffset, routing } = this.#target;
     for (let file = this.finished[0]; file !== undefined; file = this.finished[0]) {
-      const { offsets, rows, writer } = file;
+      const { offsets, rows, writer, checksum } = file;
       const { first, last } = offsets;
       const name =
         [this.#source, ...(namesLastOffset ? [first, last] : [first]).map((each) => this.#padded(each))].join('+') + format.ending;
-      const about = { directory: this.#directory, name, source: this.#source, mark: offsets.mark(this.#writer, routing) };
+      const about = { directory: this.#directory, name, source: this.#source, mark: offsets.mark(this.#writer, routing, checksum) };
       if (!(await context.retry(() => store.create({ ...about, content: writer.file(rows.groups()) }))))
         throw new OutageError(`${store.place} has newer files of ${this.#source} in ${this.#directory}. The task goes on after them.`);
       this.finished.shift()?.rows.discard();
     }
   }
 
-  /** @throws ConnectorError if the file is another's, and reaches the offset */
+  /** @throws ConnectorError if the file is another's or has discarded records, and reaches the offset */
   async #provenBy({ path, first, last }: Listed, offset: number): Promise<readonly OffsetRange[]> {
     const { store, routing } = this.#target;
     const mark = parseMark((await store.markOf(path)) ?? '', first, routing);
-    if (mark?.writer === this.#writer) return mark.proven;
     if ((mark?.last ?? last ?? first) < offset) return [];
+    if (mark?.writer === this.#writer) {
+      await this.#checkHistory(path, mark);
+      return mark.proven;
+    }
     throw new ConnectorError(
       `${store.place} has the file ${path}, which is past the offset ${offset}. Another connector wrote it, or it is from an earlier ` +
         "topic of the same name. Move such files away, choose another topics.dir, or set this connector's offsets to after them.",
+    );
+  }
+
+  async #checkHistory(path: string, { last, checksum }: Mark): Promise<void> {
+    const { context, store } = this.#target;
+    const { topic, partition } = this.#partition;
+    if (!(await context.isDiscarded({ topic, partition, offset: last }, checksum))) return;
+    throw new ConnectorError(
+      `${store.place} has the file ${path}, with records that ${topic}-${partition} has lost in a restore or a recovery. New records get ` +
+        "their offsets. Choose another topics.dir, or move the partition's files with such records away, and restart the task.",
     );
   }
 

@@ -10,14 +10,11 @@ import type { FileFormat } from './formats/format.ts';
 import { type OffsetRange, Offsets, routingOf } from './mark.ts';
 import { Partitioner } from './partitioner.ts';
 import { fitsInto, isSameSchema, projected } from './schemas.ts';
-import { type OpenFile, Series, type Target } from './series.ts';
+import { type OpenFile, type Origin, Series, type Target } from './series.ts';
 import type { SinkConfig } from './settings.ts';
 import { Spool, SpooledRows } from './spool.ts';
 
-interface Partition extends SinkPartition {
-  /** Its name in the names of files. */
-  readonly source: string;
-  readonly topicId: string;
+interface Partition extends Origin {
   readonly envelopes: Envelopes;
   /** By directory. */
   readonly series: Map<string, Series>;
@@ -77,7 +74,12 @@ export class StorageSink {
     });
     await concurrently([...unknown], LOOK_UPS, ([series, range]) => context.retry(() => series.lookUp(range)));
     let at = 0;
-    convertEach(placed, context, (record) => this.#add(record, places[at++] as Placed));
+    const lastRecords = new Map<OpenFile, SinkRecord>();
+    convertEach(placed, context, (record) => {
+      const file = this.#add(record, places[at++] as Placed);
+      if (file !== undefined) lastRecords.set(file, record);
+    });
+    for (const [file, record] of lastRecords) file.checksum = context.checksum(record);
   }
 
   async flush(): Promise<void> {
@@ -127,7 +129,7 @@ export class StorageSink {
     const partition = this.#partitionOf(record.origin);
     let series = partition.series.get(directory);
     if (series === undefined) {
-      series = new Series(this.#target, directory, partition.source, partition.topicId);
+      series = new Series(this.#target, directory, partition);
       partition.series.set(directory, series);
     }
     return { partition, series, timeMs };
@@ -150,8 +152,8 @@ export class StorageSink {
     return this.#last;
   }
 
-  /** @throws DataError, and changes nothing then */
-  #add(record: SinkRecord, { partition, series, timeMs }: Placed): undefined {
+  /** Returns the file that took the record, unless it is stored. @throws DataError, and changes nothing then */
+  #add(record: SinkRecord, { partition, series, timeMs }: Placed): OpenFile | undefined {
     const { format } = this.#target;
     const { offset } = record.origin;
     const given = this.#config['store.envelope'] ? partition.envelopes.wrap(record) : { schema: record.valueSchema, value: record.value };
@@ -162,7 +164,7 @@ export class StorageSink {
     const isOlder = own !== undefined && schema !== undefined && !isSameSchema(own, schema);
     // A stored record is encoded too, because the task may have died before it stored the dead letter of a bad one.
     const row = writer.row(isOlder ? { schema: own, value: projected(given.value, schema, own) } : given);
-    if (series.isStored(offset)) return;
+    if (series.isStored(offset)) return undefined;
     partition.timeMs = Math.max(partition.timeMs, timeMs);
     if (!kept) series.finish();
     const intervalMs = this.#config['rotate.interval.ms'];
@@ -171,13 +173,16 @@ export class StorageSink {
       writer,
       rows: new SpooledRows(this.#spool, format.groupBytes),
       offsets: new Offsets(offset),
+      checksum: 0,
       endWallMs: this.#partitioner.scheduledEnd(),
       endTimeMs: intervalMs > 0 ? partition.timeMs + intervalMs : Number.POSITIVE_INFINITY,
     };
     if (!kept) this.#active.set(series, partition);
-    series.open.rows.add(row);
-    series.open.offsets.add(offset);
-    if (series.open.rows.count >= this.#config['flush.size']) series.finish();
+    const file = series.open;
+    file.rows.add(row);
+    file.offsets.add(offset);
+    if (file.rows.count >= this.#config['flush.size']) series.finish();
+    return file;
   }
 
   #takes({ schema: own }: OpenFile, { schema }: Data): boolean {

@@ -90,7 +90,7 @@ it('repeats nothing from the middle of large files, whatever ends the files now'
   await copy({ ...BY_KIND, ...OTHER_KIND, 'flush.size': 7, 'rotate.interval.ms': 5_000, timezone: '+01:00' }, 301);
   expect(storedIds(store)).toEqual(upTo(900));
   // Files in users' stores have this hash, so another would repeat their records.
-  expect([...store.files.values()][0]?.mark).toMatch(/ routing:6c51c58e659a754b$/);
+  expect([...store.files.values()][0]?.mark).toMatch(/ routing:6c51c58e659a754b_\d+$/);
 });
 
 it('stores the records before its first file, and those of a deleted file, once', async () => {
