@@ -54,15 +54,25 @@ export class Channel {
     return this.#continuation !== undefined;
   }
 
-  async open(): Promise<void> {
+  /** `from` is the offset of its first row. @throws ConnectorError if the channel has other records from there on */
+  async open(from: number): Promise<void> {
     const { next_continuation_token: continuation, channel_status: status } = await this.#account.openChannel(this.table, this.name);
     this.#continuation = continuation;
     this.#stored = new OffsetToken(this.scope, status.last_committed_offset_token);
     this.#noteRejected(status);
+    const { highest } = this.#stored;
+    if (highest === undefined || highest.offset < from) return;
+    const { topic, partition } = this.origin;
+    if (!(await this.#context.isDiscarded({ topic, partition, offset: highest.offset }, highest.checksum))) return;
+    throw new ConnectorError(
+      `${this.#account.place} has rows in ${this.table}, up to offset ${highest.offset}, that ${topic}-${partition} has lost in a restore ` +
+        "or a recovery. New records get their offsets. Choose another table, or give this connector's offsets to one with another name.",
+    );
   }
 
   add(row: Row): void {
-    if (row.offset <= this.#last) return;
+    // After a partition recovery, this may be another record.
+    if (row.offset <= this.#last) throw this.#reopened('is given an offset for the second time');
     if (this.#first !== undefined && row.offset > this.#last + 1) this.#firstHole = Math.min(this.#firstHole, this.#last + 1);
     this.#first ??= row.offset;
     this.#last = row.offset;
@@ -84,8 +94,9 @@ export class Channel {
       for (let row = this.rows[0]; row !== undefined && bytes + row.bytes <= MAX_REQUEST_BYTES; row = this.rows[++count])
         bytes += row.bytes;
       const rows = this.rows.slice(0, count);
-      const [first = 0, last = 0] = [rows[0]?.offset, rows.at(-1)?.offset];
-      const token = this.#stored.with({ first: this.#first ?? first, last, hasHoles: this.#firstHole < last }, this.#rejected);
+      const { offset: first } = rows[0] as Row;
+      const { offset: last, checksum } = rows.at(-1) as Row;
+      const token = this.#stored.with({ first: this.#first ?? first, last, hasHoles: this.#firstHole < last }, this.#rejected, checksum);
       const query = {
         continuationToken: this.#continuation ?? '',
         startOffsetToken: `${first}:${this.scope.topicId}`,

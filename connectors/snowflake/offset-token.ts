@@ -1,10 +1,11 @@
 /**
- * The text that Snowflake commits with a channel's rows: `LAST:TOPIC-ID:SELECTION:REJECTED:RANGES`.
+ * The text that Snowflake commits with a channel's rows: `LAST:TOPIC-ID:SELECTION:REJECTED:RANGES:HIGHEST`.
  *
  *   LAST       the offset of the last row
  *   SELECTION  a hash of the keys that decide which records reach the channel
  *   REJECTED   how many of the channel's rejected rows were reported
  *   RANGES     separated by commas. `5-9`: the channel has each of these offsets. `5~9`: it has those that the selection let through.
+ *   HIGHEST    `OFFSET=CHECKSUM` of the stored record with the highest offset. Earlier versions did not write it.
  *
  * A token with only the first two parts stands for the range `0~LAST`.
  */
@@ -13,6 +14,11 @@ export interface Range {
   readonly first: number;
   readonly last: number;
   readonly hasHoles: boolean;
+}
+
+export interface Highest {
+  readonly offset: number;
+  readonly checksum: number | undefined;
 }
 
 export interface Scope {
@@ -25,12 +31,14 @@ const MAX_RANGES = 8;
 
 export class OffsetToken {
   readonly rejected: number;
+  /** If the topic still has this record, the ranges are about its present records. Undefined if there is no range. */
+  readonly highest: Highest | undefined;
   readonly #scope: Scope;
   readonly #ranges: readonly Range[];
 
   /** Keeps only what `text` proves in this scope. */
   constructor(scope: Scope, text?: string | null) {
-    const [last, topicId, selection = scope.selection, rejected, ranges = `0~${last}`] = text?.split(':') ?? [];
+    const [last, topicId, selection = scope.selection, rejected, ranges = `0~${last}`, highest] = text?.split(':') ?? [];
     const all = Array.from(ranges.matchAll(/(\d+)([-~])(\d+)/g), ([, from, mark, to]) => ({
       first: Number(from),
       last: Number(to),
@@ -39,14 +47,16 @@ export class OffsetToken {
     this.rejected = Number(rejected) || 0;
     this.#scope = scope;
     this.#ranges = all.filter(({ hasHoles }) => topicId === scope.topicId && (!hasHoles || selection === scope.selection));
+    const [offset = Math.max(...this.#ranges.map((range) => range.last)), checksum] = highest?.split('=').map(Number) ?? [];
+    this.highest = this.#ranges.length === 0 ? undefined : { offset, checksum };
   }
 
   has(offset: number): boolean {
     return this.#ranges.some(({ first, last }) => first <= offset && offset <= last);
   }
 
-  /** Returns the text of this token with one more range. */
-  with(added: Range, rejected: number): string {
+  /** Returns the text of this token with one more range. `checksum` is that of the range's last record. */
+  with(added: Range, rejected: number, checksum: number): string {
     const touches = ({ first, last }: Range) => first <= added.last + 1 && added.first <= last + 1;
     const joined = [added, ...this.#ranges.filter(touches)];
     const newest = {
@@ -56,6 +66,8 @@ export class OffsetToken {
     };
     const kept = [...this.#ranges.filter((range) => !touches(range)), newest].slice(-MAX_RANGES);
     const ranges = kept.map(({ first, last, hasHoles }) => `${first}${hasHoles ? '~' : '-'}${last}`);
-    return [added.last, this.#scope.topicId, this.#scope.selection, rejected, ranges.join()].join(':');
+    const highest = this.highest !== undefined && this.highest.offset > added.last ? this.highest : { offset: added.last, checksum };
+    const ending = highest.checksum === undefined ? [] : [`${highest.offset}=${highest.checksum}`];
+    return [added.last, this.#scope.topicId, this.#scope.selection, rejected, ranges.join(), ...ending].join(':');
   }
 }

@@ -1,5 +1,14 @@
 /** A record as one line of NDJSON. */
-import { DataError, headerContent, plainJson, type Schema, type SinkRecord, type Struct, type Value } from 'flotilla/connect';
+import {
+  DataError,
+  headerContent,
+  plainJson,
+  type Schema,
+  type SinkContext,
+  type SinkRecord,
+  type Struct,
+  type Value,
+} from 'flotilla/connect';
 import { type Config, NORMALIZATION } from './settings.ts';
 
 /** The limit of one request is 4 MB. */
@@ -7,17 +16,18 @@ export const MAX_REQUEST_BYTES = 4_000_000;
 
 export interface Row {
   readonly offset: number;
+  readonly checksum: number;
   readonly line: string;
   readonly bytes: number;
 }
 
 /** @throws DataError */
-export function rowOf(record: SinkRecord, config: Config): Row {
+export function rowOf(record: SinkRecord, { config, checksum }: SinkContext<Config>): Row {
   const members = [contentOf(record, config), config['snowflake.metadata.all'] ? `"RECORD_METADATA":${metadataOf(record, config)}` : ''];
   const line = `{${members.filter(Boolean).join(',')}}\n`;
   const bytes = Buffer.byteLength(line);
   if (bytes > MAX_REQUEST_BYTES) throw new DataError(`The row has ${bytes} bytes, and Snowflake takes ${MAX_REQUEST_BYTES} in a request.`);
-  return { offset: record.origin.offset, line, bytes };
+  return { offset: record.origin.offset, checksum: checksum(record), line, bytes };
 }
 
 function contentOf({ valueSchema, value }: SinkRecord, config: Config): string {

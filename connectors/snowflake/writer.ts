@@ -38,11 +38,12 @@ export class Writer {
     const rows = convertEach(records, this.#context, (record) =>
       record.value === null && config['behavior.on.null.values'] === 'ignore'
         ? void this.#context.ignore(record, IGNORED_TOMBSTONE)
-        : { row: rowOf(record, config), channel: this.#channelOf(record) },
+        : { row: rowOf(record, this.#context), channel: this.#channelOf(record) },
     );
-    const closed = [...new Set(rows.map(({ channel }) => channel))].filter(({ isOpen }) => !isOpen);
-    for (const { table } of closed) await retry(() => this.#account.prepareTable(table));
-    await concurrently(closed, REQUESTS, (channel) => retry(() => channel.open()));
+    const closed = new Map<Channel, number>();
+    for (const { row, channel } of rows) if (!channel.isOpen && !closed.has(channel)) closed.set(channel, row.offset);
+    for (const { table } of closed.keys()) await retry(() => this.#account.prepareTable(table));
+    await concurrently([...closed], REQUESTS, ([channel, from]) => retry(() => channel.open(from)));
     for (const { row, channel } of rows) channel.add(row);
   }
 
