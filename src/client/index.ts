@@ -113,7 +113,7 @@ export { connect } from './connect.ts';
 export type { ClientOptions, ConnectOptions } from './connect-options.ts';
 export { UnreadableBatchError } from './consumer/batch-decoder.ts';
 export type { Consumer } from './consumer/consumer.ts';
-export type { ConsumedBatch, ConsumerRecord } from './consumer/fetch-buffer.ts';
+export type { ConsumedBatch, ConsumerRecord, OnMarker } from './consumer/fetch-buffer.ts';
 export { type FetchOptions, OffsetOutOfRangeError } from './consumer/fetcher.ts';
 export type { DecodedBatch, KafkaFetch } from './consumer/kafka-fetch.ts';
 export type { Isolation } from './consumer/offsets.ts';

@@ -30,6 +30,9 @@ export interface ConsumedBatch {
   readonly records: readonly Record[];
 }
 
+/** Gets the place of a transaction's commit or abort marker. A marker takes an offset, but is no record. */
+export type OnMarker = (marker: Pick<ConsumerRecord, 'topic' | 'partition' | 'offset'>) => void;
+
 interface Chunk {
   readonly partition: FetchedPartition;
   readonly life: number;
@@ -106,6 +109,7 @@ export class FetchBuffer {
   gate: BatchGate | undefined;
   readonly #decoder: BatchDecoder;
   readonly #counts: Counts;
+  readonly #onMarker: OnMarker | undefined;
   /** Those before `#head` have been opened, and are gone. */
   #chunks: (Chunk | undefined)[] = [];
   #head = 0;
@@ -113,9 +117,10 @@ export class FetchBuffer {
   #records: readonly Record[] = [];
   #record = 0;
 
-  constructor(decoder: BatchDecoder, counts: Counts) {
+  constructor(decoder: BatchDecoder, counts: Counts, onMarker?: OnMarker) {
     this.#decoder = decoder;
     this.#counts = counts;
+    this.#onMarker = onMarker;
   }
 
   add(
@@ -203,6 +208,7 @@ export class FetchBuffer {
         continue;
       }
       const header = readBatchHeader(bytes);
+      if (header.isControl) this.#onMarker?.({ topic: partition.topic, partition: partition.partition, offset: header.baseOffset });
       const dropped = chunk.aborted?.isAborted(header) || header.isControl;
       if (!dropped && header.baseOffset + header.lastOffsetDelta >= partition.position) return { chunk, bytes, header };
       chunk.next++;

@@ -9,7 +9,7 @@ import type { NormalizedOffsetSpec } from '../options/place.ts';
 import { LongWaits } from '../telemetry/long-waits.ts';
 import { Deferred, retryDelayMs } from '../wait.ts';
 import { BatchDecoder } from './batch-decoder.ts';
-import { FetchBuffer } from './fetch-buffer.ts';
+import { FetchBuffer, type OnMarker } from './fetch-buffer.ts';
 import { FetchStream, type FetchStreamOwner } from './fetch-stream.ts';
 import type { FetchedPartition } from './fetched-partition.ts';
 import { type Isolation, isolationLevel } from './offsets.ts';
@@ -48,6 +48,8 @@ export interface FetchOptions {
         readonly to: number;
       }) => void)
     | undefined;
+  /** Called when the reader passes over a transaction's marker. */
+  readonly onMarker?: OnMarker | undefined;
   /** Verify each batch's CRC32C. Default: true. */
   readonly checkCrcs?: boolean | undefined;
   /**
@@ -146,7 +148,7 @@ export class Fetcher implements FetchStreamOwner {
     this.#cluster = cluster;
     this.#options = options;
     this.#closeOwner = closeOwner;
-    this.buffer = new FetchBuffer(new BatchDecoder(cluster.codecs, options, cluster.observer), cluster.observer.counts);
+    this.buffer = new FetchBuffer(new BatchDecoder(cluster.codecs, options, cluster.observer), cluster.observer.counts, options.onMarker);
     this.positions = new Positions(cluster, options.isolation, this.#closing.signal);
     this.#waits = new LongWaits(cluster.environment, cluster.observer.log, ({ topic, partition }) => `reading ${topic}-${partition}`);
     this.#watch();

@@ -113,6 +113,7 @@ export const fetchReads: OptionReaders<FetchOptions> = {
   creditBytes: integer(1, Number.MAX_SAFE_INTEGER, ' of bytes'),
   onOutOfRange: readEnd,
   onGap: callback,
+  onMarker: callback,
   checkCrcs: flag,
   skipUnreadable: flag,
 };

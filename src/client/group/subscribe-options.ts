@@ -125,6 +125,7 @@ export function checkSubscribe(observer: Pick<Observer, 'warnOnce'>, subscribed:
       skipUnreadable: read.skipUnreadable,
       onOutOfRange: from === 'end' ? 'end' : 'beginning',
       onGap: read.onGap,
+      onMarker: read.onMarker,
       awaitTopics: true,
     },
     member: {
