@@ -1,7 +1,7 @@
 /** Finds out whether a restore or a partition recovery has discarded a record that a sink stored. */
 import { recordChecksum } from '../../base/record-checksum.ts';
 import type { Position } from '../api/destination.ts';
-import { type Attempt, jobContextOf } from './attempt.ts';
+import type { Attempt } from './attempt.ts';
 
 const CREDIT_BYTES = 64 << 10;
 
@@ -23,7 +23,7 @@ async function differs(attempt: Attempt, position: Position, checksum: number | 
   const [end] = await client.admin.listOffsets([{ topic, partition, at: 'end' }], options);
   if (end !== undefined && offset >= end) return true;
   if (checksum === undefined) return false;
-  let isExpired = false;
+  let isMarker = false;
   await using consumer = client.consumer({
     ...options,
     topics: [{ topic, partitions: [partition] }],
@@ -31,23 +31,11 @@ async function differs(attempt: Attempt, position: Position, checksum: number | 
     until: 'end',
     creditBytes: CREDIT_BYTES,
     onOutOfRange: 'end',
-    onGap: () => {
-      isExpired = true;
+    onMarker: (marker) => {
+      isMarker ||= marker.offset === offset;
     },
   });
   const { done, value: record } = await consumer[Symbol.asyncIterator]().next();
   if (!done && record.offset === offset) return recordChecksum(record) !== checksum;
-  if (!isExpired) await warnUnlessCompacted(attempt, position);
-  return false;
-}
-
-/** A consumer cannot tell a transaction's marker from a record that was compacted under an earlier cleanup.policy. */
-async function warnUnlessCompacted(attempt: Attempt, { topic, partition, offset }: Position): Promise<void> {
-  const [found] = await attempt.client.admin.listTopics({ names: [topic], internal: true, signal: attempt.signal });
-  if (found?.configs['cleanup.policy']?.includes('compact')) return;
-  jobContextOf(attempt).warn(
-    'discarded',
-    `The sink has stored offset ${offset} of ${topic}-${partition}, where the topic has no record. If the topic was never compacted, ` +
-      'a restore or a recovery has discarded it, and the sink skips the new records before it. Write them to a new destination.',
-  );
+  return isMarker;
 }
