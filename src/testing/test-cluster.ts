@@ -8,6 +8,7 @@ import type { ClientOptions } from '../client/connect-options.ts';
 import type { Isolation } from '../client/consumer/offsets.ts';
 import { abortable, sleep, withDeadline } from '../client/wait.ts';
 import { nodeCompressions } from '../platform/compression/codecs.ts';
+import { nativeCompressions } from '../platform/compression/native.ts';
 import { nativeCrc32c } from '../platform/crc32c.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import { needNode22 } from '../platform/node-version.ts';
@@ -287,7 +288,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   async #connect(options: Omit<ClientOptions, 'bootstrap'> = {}): Promise<Client> {
-    const platform = { compression: new CompressionTable(nodeCompressions), crc32c: nativeCrc32c };
+    const platform = { compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]), crc32c: nativeCrc32c };
     const client = await Client.open(
       { ...this.world.client(`client-${++this.#named}`), ...platform },
       { ...options, bootstrap: this.bootstrap },
