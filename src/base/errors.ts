@@ -2,6 +2,8 @@
  * The error codes that users and clients see. Codes below 1000 are Kafka's (protocol guide, "Error Codes"), so the Kafka listener needs no
  * table of its own. Codes from 1000 up are Flotilla's own. docs/reference/errors.md is generated from the comments here.
  */
+import { recognizeCopies } from './realms.ts';
+
 export const ErrorCodes = {
   /** An unexpected error, probably a bug in Flotilla. Look at the broker's log for that time, and report it. */
   UNKNOWN_SERVER_ERROR: { code: -1, retriable: false },
@@ -334,6 +336,10 @@ const nameByNumber = new Map<number, ErrorCode>(Object.entries(ErrorCodes).map((
  * `message` says what to do.
  */
 export class FlotillaError extends Error {
+  static {
+    recognizeCopies(FlotillaError, 'FlotillaError');
+  }
+
   override readonly name = 'FlotillaError';
   readonly code: ErrorCode;
   readonly retriable: boolean;

@@ -1,4 +1,5 @@
 /** Formats user input for messages, showing both the value and its type. */
+import { isDate } from './realms.ts';
 
 const MAX_LENGTH = 60;
 const MAX_NAMES = 5;
@@ -16,7 +17,7 @@ export function formatValue(value: unknown): string {
   if (typeof value !== 'object') return `a ${typeof value}`;
   if (Array.isArray(value)) return value.length === 0 ? 'an empty array' : `an array of ${value.length}`;
   if (value instanceof Uint8Array) return `${value.length} bytes`;
-  if (value instanceof Date) return `${Number.isNaN(value.getTime()) ? 'an invalid date' : value.toISOString()} (a Date)`;
+  if (isDate(value)) return `${Number.isNaN(value.getTime()) ? 'an invalid date' : value.toISOString()} (a Date)`;
   if (value instanceof Promise) return 'a Promise: await it first';
   return formatObject(value);
 }

@@ -1,9 +1,41 @@
 /**
- * Whether this is an object of no class, from any realm. Under Jest, what `fetch` and `structuredClone` return does not have this
- * module's `Object.prototype`.
+ * Checks of a user's value where `instanceof` is not enough. Under Jest, what `fetch`, `fs` and `structuredClone` return belongs to another
+ * realm, with its own `Object` and `Date`. And a program may have two copies of Flotilla, one from each package.
  */
+
+/** Whether this is an object of no class. */
 export function isPlainObject(value: unknown): value is Record<string, unknown> {
   if (typeof value !== 'object' || value === null) return false;
   const prototype = Object.getPrototypeOf(value);
   return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null;
+}
+
+export function isDate(value: unknown): value is Date {
+  return value instanceof Date || isForeign(value, '[object Date]');
+}
+
+// biome-ignore lint/suspicious/noExplicitAny: it narrows as `instanceof` does
+export function isMap(value: unknown): value is Map<any, any> {
+  return value instanceof Map || isForeign(value, '[object Map]');
+}
+
+export function isSet(value: unknown): value is Set<unknown> {
+  return value instanceof Set || isForeign(value, '[object Set]');
+}
+
+function isForeign(value: unknown, tag: string): boolean {
+  return typeof value === 'object' && !(value instanceof Object) && Object.prototype.toString.call(value) === tag;
+}
+
+/** Makes `instanceof` accept the instances of this class's other copies. It takes a name, because a minifier changes the class's own. */
+export function recognizeCopies(kind: { readonly prototype: object }, name: string): void {
+  const brand = Symbol.for(`flotilla.${name}`);
+  Object.defineProperty(kind.prototype, brand, { value: true });
+  Object.defineProperty(kind, Symbol.hasInstance, {
+    value(this: unknown, value: unknown): boolean {
+      // Subclasses inherit this method.
+      if (this !== kind) return Function.prototype[Symbol.hasInstance].call(this, value);
+      return typeof value === 'object' && value !== null && brand in value;
+    },
+  });
 }

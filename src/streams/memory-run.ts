@@ -341,7 +341,7 @@ export class MemoryRun {
   }
 }
 
-/** Prefers {@link cloneOf}, because under Jest `structuredClone` returns dates and maps of another realm, which no store takes. */
+/** Prefers {@link cloneOf}, because under Jest `structuredClone` returns dates and maps of another realm. */
 function deepCopy(value: unknown): unknown {
   return Number.isFinite(sizeBoundOf(value)) ? cloneOf(value) : structuredClone(value);
 }

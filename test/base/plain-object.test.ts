@@ -1,6 +1,6 @@
 import { runInNewContext, runInThisContext } from 'node:vm';
 import { expect, test } from 'vitest';
-import { isPlainObject } from '../../src/base/plain-object.ts';
+import { isPlainObject } from '../../src/base/realms.ts';
 
 test.each([
   ['this realm', runInThisContext],

@@ -14,9 +14,11 @@
  * Operations that have never succeeded then fail. Those that have succeeded before retry until their own timeout, because leadership may
  * return to a reachable broker.
  */
+
 import { create } from '@bufbuild/protobuf';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { recognizeCopies } from '../../base/realms.ts';
 import { Admin, DescribeConfigsRequestSchema, MetadataRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { BrokerNode } from '../../gen/flotilla/v1/common_pb.ts';
 import type { ClientLogger } from '../telemetry/observer.ts';
@@ -43,6 +45,10 @@ const REMEDY = 'Set advertised.listeners on that broker to an address that clien
 
 /** A broker advertises an address that this client cannot reach. It is not retriable, because an operator must change the address. */
 export class UnreachableBrokerError extends FlotillaError {
+  static {
+    recognizeCopies(UnreachableBrokerError, 'UnreachableBrokerError');
+  }
+
   override readonly retriable = false;
   /** The sentence that describes the problem, without the advice in {@link remedy}. */
   readonly what: string;

@@ -1,6 +1,8 @@
 /** Calls to the schema registry: Confluent's REST API, carried over gRPC. */
+
 import { create } from '@bufbuild/protobuf';
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
+import { recognizeCopies } from '../../base/realms.ts';
 import { CallRegistryRequestSchema, type CallRegistryResponse, Schemas } from '../../gen/flotilla/v1/schema_pb.ts';
 import { type CallOptions, fromWire, withRetries } from './calls.ts';
 import type { Cluster } from './cluster.ts';
@@ -21,6 +23,10 @@ export interface SchemaDifference {
 
 /** A schema violates the compatibility level of its subject, or cannot read a record's schema. `code` is INCOMPATIBLE_SCHEMA. */
 export class IncompatibleSchemaError extends FlotillaError {
+  static {
+    recognizeCopies(IncompatibleSchemaError, 'IncompatibleSchemaError');
+  }
+
   readonly differences: readonly SchemaDifference[];
 
   constructor(message: string, differences: readonly SchemaDifference[]) {

@@ -1,5 +1,7 @@
 /** Decodes the batches that a consumer has fetched, and decides what happens at one that cannot be decoded. */
+
 import { FlotillaError } from '../../base/errors.ts';
+import { recognizeCopies } from '../../base/realms.ts';
 import { BATCH_CRC_START, type DecodeOptions, decodeBatch } from '../../record/batch.ts';
 import { MAX_DECOMPRESSED_BYTES } from '../../record/compression.ts';
 import type { BatchHeader, Crc32c, Record } from '../../record/types.ts';
@@ -16,6 +18,10 @@ interface TopicPartition {
  * CORRUPT_MESSAGE (the records do not decompress) or MESSAGE_TOO_LARGE.
  */
 export class UnreadableBatchError extends FlotillaError {
+  static {
+    recognizeCopies(UnreadableBatchError, 'UnreadableBatchError');
+  }
+
   readonly topic: string;
   readonly partition: number;
   /** The offset of the batch's first record. */

@@ -1,5 +1,6 @@
 import type { Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { recognizeCopies } from '../../base/realms.ts';
 import type { FetchResult } from '../../gen/flotilla/v1/data_pb.ts';
 import { fromWire, isRetriable } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -94,6 +95,10 @@ interface OutOfRange {
 
 /** The position is outside the partition, or the partition has lost records that were already read. */
 export class OffsetOutOfRangeError extends FlotillaError {
+  static {
+    recognizeCopies(OffsetOutOfRangeError, 'OffsetOutOfRangeError');
+  }
+
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;

@@ -1,6 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import type { Timer } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { recognizeCopies } from '../../base/realms.ts';
 import {
   CommitOffsetsRequestSchema,
   type CommitResult,
@@ -32,6 +33,10 @@ export function offsetToCommit(source: AssignedPartition, done = source.acknowle
 
 /** A commit left out some partitions. The others are committed. The code is that of the first refusal. */
 export class PartialCommitError extends FlotillaError {
+  static {
+    recognizeCopies(PartialCommitError, 'PartialCommitError');
+  }
+
   /** The partitions that were not committed. */
   readonly partitions: readonly { readonly topic: string; readonly partition: number }[];
 

@@ -1,5 +1,6 @@
 import { exponentialMs } from '../../base/backoff.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { recognizeCopies } from '../../base/realms.ts';
 import { callback, duration, integer, invalidOption, type OptionReaders, oneOf, readOptions, text } from '../options/values.ts';
 import type { Observer } from '../telemetry/observer.ts';
 import { RecordTypeError } from '../topics/topic.ts';
@@ -53,6 +54,10 @@ export interface HandlerContext {
  * it is delivered again.
  */
 export class RecordFailedError extends FlotillaError {
+  static {
+    recognizeCopies(RecordFailedError, 'RecordFailedError');
+  }
+
   readonly topic: string;
   readonly partition: number;
   readonly offset: number;

@@ -1,7 +1,9 @@
 /** Converts keys and values to bytes and back. */
+
 import { create, type DescMessage, fromBinary, type MessageInitShape, type MessageShape, toBinary } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
+import { recognizeCopies } from '../../base/realms.ts';
 import { lossIn } from './json-loss.ts';
 import { leftOutOf } from './message-fields.ts';
 import type { RegistryLink } from './registry-link.ts';
@@ -21,6 +23,10 @@ export interface Serde<Output, Input = Output> {
 
 /** The issues that a schema found in a value. */
 export class SchemaMismatch extends Error {
+  static {
+    recognizeCopies(SchemaMismatch, 'SchemaMismatch');
+  }
+
   override readonly name = 'SchemaMismatch';
   readonly issues: readonly SchemaIssue[];
   constructor(issues: readonly SchemaIssue[]) {

@@ -1,5 +1,6 @@
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
+import { recognizeCopies } from '../../base/realms.ts';
 import { A_TOPIC } from '../options/values.ts';
 import { noValue } from './record-mistakes.ts';
 import { fieldsOf, type RecordToSend } from './records.ts';
@@ -23,6 +24,10 @@ export type SendableTopic<KeyInput = unknown, ValueInput = unknown> = Topic<stri
 
 /** A key or value does not match its topic's type. `code` is INVALID_RECORD, and `cause` is the error that the serde threw. */
 export class RecordTypeError extends FlotillaError {
+  static {
+    recognizeCopies(RecordTypeError, 'RecordTypeError');
+  }
+
   readonly topic: string;
   readonly part: 'key' | 'value';
   /** The issues that the schema found. Empty if decoding failed before validation, for example on invalid JSON or UTF-8. */

@@ -1,8 +1,14 @@
 /** The errors of a transaction that did not commit, or may not have. */
+
 import { type ErrorCode, FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { recognizeCopies } from '../../base/realms.ts';
 
 /** The commit was requested, but no response shows whether it succeeded. The transaction is still atomic. */
 export class TransactionOutcomeUnknownError extends FlotillaError {
+  static {
+    recognizeCopies(TransactionOutcomeUnknownError, 'TransactionOutcomeUnknownError');
+  }
+
   readonly #queryOutcome: () => Promise<'committed' | 'aborted'>;
 
   /** @internal */

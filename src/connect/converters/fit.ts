@@ -1,6 +1,7 @@
 /** What all converters ask of Connect's data: whether a value fits its schema, and what to say if it does not. */
+
 import { formatValue } from '../../base/format-value.ts';
-import { isPlainObject } from '../../base/plain-object.ts';
+import { isMap, isPlainObject } from '../../base/realms.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
 import { Decimal, MAX_DIGITS } from '../../values/decimal.ts';
 import { mismatch, refuse } from '../../values/refusals.ts';
@@ -27,7 +28,7 @@ export function isStruct(value: unknown): value is Struct {
 }
 
 export function mapOf(value: Value): ReadonlyMap<Value, Value> {
-  return value instanceof Map ? value : refuse('a Map', value);
+  return isMap(value) ? value : refuse('a Map', value);
 }
 
 /** A missing field is null, also if it is called `constructor`. */

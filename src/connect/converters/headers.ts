@@ -2,7 +2,9 @@
  * Kafka's SimpleHeaderConverter. It writes a header as text, and guesses the type when it reads one. Here a guess counts only if the value
  * is written back as the same text, so a header that passes through never changes.
  */
+
 import { toBase64 } from '../../base/base64.ts';
+import { isDate, isMap } from '../../base/realms.ts';
 import { MAX_DEPTH } from '../../schema/types.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { tooDeep } from '../../values/errors.ts';
@@ -58,7 +60,7 @@ export function headerContent(schema: Schema | undefined, value: Value): string 
 function embedded(schema: Schema | undefined, value: Value, depth: number): string {
   if (typeof value === 'string') return `"${value.replace(/["\\]/g, '\\$&')}"`;
   if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
-  if (value instanceof Date) return timeText(instantOf('timestamp', value.getTime()));
+  if (isDate(value)) return timeText(instantOf('timestamp', value.getTime()));
   if (value !== null && isTemporal(schema)) return timeText(instantOf(kindOf(schema), value));
   if (depth >= MAX_DEPTH) throw tooDeep();
   const inner = (each: Schema | undefined, item: Value) => embedded(each, item, depth + 1);
@@ -67,7 +69,7 @@ function embedded(schema: Schema | undefined, value: Value, depth: number): stri
     const member = (name: string, each: Schema) => inner(each, fieldOf(value as Struct, name) ?? each.default ?? null);
     return `{${schema.fields.map((field) => `${inner(STRING, field.name)}:${member(field.name, field.schema)}`).join(',')}}`;
   }
-  const entries = value instanceof Map ? [...value] : isStruct(value) ? Object.entries(value) : undefined;
+  const entries = isMap(value) ? [...value] : isStruct(value) ? Object.entries(value) : undefined;
   if (entries === undefined) return javaText(schema, value);
   return `{${entries.map(([key, item]) => `${inner(schema?.keys, key)}:${inner(schema?.values, item)}`).join(',')}}`;
 }

@@ -1,6 +1,8 @@
 /** The text that Java's `toString` gives for Connect's data. */
+
 import { toBase64 } from '../../base/base64.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
+import { isDate, isMap } from '../../base/realms.ts';
 import { decimalText, doubleText, floatText } from '../../java/numbers.ts';
 import { MAX_DEPTH } from '../../schema/types.ts';
 import { Decimal } from '../../values/decimal.ts';
@@ -29,7 +31,7 @@ function textOf(schema: Schema | undefined, value: Value, depth: number): string
   if (value instanceof JsonNumber) return value.text;
   if (value instanceof Decimal) return decimalText(value);
   if (value instanceof Uint8Array) return toBase64(value);
-  if (value instanceof Date) return dateText(instantOf('timestamp', value.getTime()));
+  if (isDate(value)) return dateText(instantOf('timestamp', value.getTime()));
   if (depth >= MAX_DEPTH) throw tooDeep();
   const inner = (each: Schema | undefined, item: Value) => textOf(each, item, depth + 1);
   if (Array.isArray(value)) return `[${value.map((item) => inner(schema?.items, item)).join(', ')}]`;
@@ -37,7 +39,7 @@ function textOf(schema: Schema | undefined, value: Value, depth: number): string
     const set = schema.fields.filter(({ name }) => fieldOf(value as Struct, name) !== null);
     return `Struct{${set.map((field) => `${field.name}=${inner(field.schema, fieldOf(value as Struct, field.name))}`).join(',')}}`;
   }
-  const entries: [Value, Value][] = value instanceof Map ? [...value] : Object.entries(value);
+  const entries: [Value, Value][] = isMap(value) ? [...value] : Object.entries(value);
   return `{${entries.map(([key, item]) => `${inner(schema?.keys, key)}=${inner(schema?.values, item)}`).join(', ')}}`;
 }
 

@@ -1,7 +1,9 @@
 /** Cast: changes the type of fields, or of a whole key or value, by Java's rules. */
+
 import { toBase64 } from '../../base/base64.ts';
 import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
+import { isDate } from '../../base/realms.ts';
 import { DAY_MS } from '../../java/calendar.ts';
 import { compileDatePattern, formatDate } from '../../java/date-format.ts';
 import { decimalText, doubleText, floatText, parseFloating, parseInteger, truncated, wrapped } from '../../java/numbers.ts';
@@ -127,6 +129,6 @@ function scalarOf(data: Data, target: Exclude<Target, 'string'>): Value | undefi
 
 function numberOf(value: Value): number | bigint | Decimal | undefined {
   if (typeof value === 'number' || typeof value === 'bigint' || value instanceof Decimal) return value;
-  if (typeof value === 'boolean' || value instanceof Date) return Number(value);
+  if (typeof value === 'boolean' || isDate(value)) return Number(value);
   return value instanceof JsonNumber ? Decimal.parse(value.text) : undefined;
 }

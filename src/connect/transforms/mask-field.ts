@@ -1,6 +1,8 @@
 /** MaskField: hides the values of fields. Its errors never show those values. */
+
 import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
+import { isDate, isMap } from '../../base/realms.ts';
 import { parseFloating, wrapped } from '../../java/numbers.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { BITS } from '../../values/scalars.ts';
@@ -38,8 +40,8 @@ function emptied({ schema, value }: Data): Value | undefined {
   if (typeof value === 'boolean') return false;
   if (typeof value !== 'object' || value instanceof JsonNumber) return 0;
   if (value instanceof Decimal) return new Decimal(0n, value.scale);
-  if (value instanceof Date) return new Date(0);
-  if (value instanceof Map) return new Map();
+  if (isDate(value)) return new Date(0);
+  if (isMap(value)) return new Map();
   if (Array.isArray(value)) return [];
   return schema === undefined && !(value instanceof Uint8Array) ? {} : undefined;
 }

@@ -1,6 +1,8 @@
 /** Reads and builds structs, with a schema or without one. */
+
 import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
+import { isDate, isMap } from '../../base/realms.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { put } from '../../values/types.ts';
 import { DataError } from '../api/errors.ts';
@@ -14,8 +16,8 @@ const MAX_LISTED_FIELDS = 20;
 /** Returns a value without a schema as an object, if it is an object or a Map. */
 export function objectOf(value: Value): Struct | undefined {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
-  if (value instanceof Map) return Object.fromEntries(value);
-  const isScalar = value instanceof JsonNumber || value instanceof Decimal || value instanceof Uint8Array || value instanceof Date;
+  if (isMap(value)) return Object.fromEntries(value);
+  const isScalar = value instanceof JsonNumber || value instanceof Decimal || value instanceof Uint8Array || isDate(value);
   return isScalar ? undefined : (value as Struct);
 }
 
@@ -36,7 +38,7 @@ export function kindOf({ schema, value }: Data): string {
   if (schema !== undefined) return `of the type ${schema.type === 'struct' ? 'struct' : (schema.name?.split('.').at(-1) ?? schema.type)}`;
   if (value instanceof JsonNumber || value instanceof Decimal || typeof value === 'bigint') return 'a number';
   if (typeof value !== 'object') return `a ${typeof value}`;
-  return Array.isArray(value) ? 'an array' : value instanceof Uint8Array ? 'bytes' : value instanceof Date ? 'a date' : 'an object';
+  return Array.isArray(value) ? 'an array' : value instanceof Uint8Array ? 'bytes' : isDate(value) ? 'a date' : 'an object';
 }
 
 export function fieldSubject(name: string): string {

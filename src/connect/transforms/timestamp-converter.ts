@@ -1,6 +1,8 @@
 /** TimestampConverter: converts between texts, Unix times, and Connect's dates, times and timestamps. */
+
 import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
+import { isDate } from '../../base/realms.ts';
 import { DAY_MS, MAX_TIME_MS, modulo } from '../../java/calendar.ts';
 import { compileDatePattern, type DatePattern, datePatternProblem, formatDate } from '../../java/date-format.ts';
 import { parseDate } from '../../java/date-parse.ts';
@@ -83,7 +85,7 @@ export const timestampConverter = defineForParts({
 
 /** Returns the milliseconds of a date, a time or a timestamp, and undefined for anything else. */
 export function timeOf({ schema, value }: Data): number | undefined {
-  if (value instanceof Date) return value.getTime();
+  if (isDate(value)) return value.getTime();
   if (schema?.name === LOGICAL.date) return Number(value) * DAY_MS;
   return schema?.name === LOGICAL.time || schema?.name === LOGICAL.timestamp ? Number(value) : undefined;
 }

@@ -1,7 +1,9 @@
 /** The codec for JSON Schema. A body is JSON in UTF-8. */
+
 import { sentenceOf } from '../../base/errors.ts';
 import { formatValue, printable, quoted } from '../../base/format-value.ts';
 import { stepText } from '../../base/json/tree.ts';
+import { isMap, isSet } from '../../base/realms.ts';
 import { MAX_DEPTH, type SchemaCodec, type ValueIssue } from '../types.ts';
 import type { Schema } from './model.ts';
 import { issuesOf, Undecided } from './validate.ts';
@@ -47,8 +49,7 @@ function checkValue(schema: Schema, value: unknown, maxIssues: number): readonly
 
 /** `JSON.stringify` would write these as null or {}. */
 function refuseLoss(key: string, value: unknown): unknown {
-  const isLost =
-    typeof value === 'number' ? !Number.isFinite(value) : value instanceof Map || value instanceof Set || value instanceof Promise;
+  const isLost = typeof value === 'number' ? !Number.isFinite(value) : isMap(value) || isSet(value) || value instanceof Promise;
   if (isLost || typeof value === 'bigint') throw new TypeError(`${key === '' ? 'it' : quoted(key)} is ${formatValue(value)}`);
   return value;
 }

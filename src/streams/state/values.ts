@@ -5,7 +5,7 @@
  * A value that JSON represents exactly is its JSON. Any other is `~` and the JSON of a tagged form, in which strings, booleans, null and
  * finite numbers stand as they are, and everything else is an array of a tag and its content.
  */
-import { isPlainObject } from '../../base/plain-object.ts';
+import { isDate, isMap, isPlainObject, isSet } from '../../base/realms.ts';
 import type { Serde } from '../../client/index.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { binaryOf, bytesOf } from './binary.ts';
@@ -59,10 +59,10 @@ export function sizeBoundOf(value: unknown, depth = 0): number {
     for (const name in value) if (Number.isFinite(bytes)) bytes += sizeBoundOf(name) + sizeBoundOf(value[name], depth + 1);
     return bytes;
   }
-  if (value instanceof Map || value instanceof Set) return sizeBoundOf([...value], depth);
+  if (isMap(value) || isSet(value)) return sizeBoundOf([...value], depth);
   if (value instanceof Uint8Array) return bytes + MAX_CHAR_BYTES * value.length;
   if (typeof value === 'bigint' || value instanceof Decimal) return bytes + String(value).length;
-  return value instanceof Date ? bytes : Number.POSITIVE_INFINITY;
+  return isDate(value) ? bytes : Number.POSITIVE_INFINITY;
 }
 
 export function isStructured({ encode }: Codec): boolean {
@@ -74,8 +74,8 @@ export function cloneOf(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map(cloneOf);
   if (value instanceof Decimal) return value;
-  if (value instanceof Set) return new Set([...value].map(cloneOf));
-  if (value instanceof Map) return new Map(cloneOf([...value]) as [unknown, unknown][]);
+  if (isSet(value)) return new Set([...value].map(cloneOf));
+  if (isMap(value)) return new Map(cloneOf([...value]) as [unknown, unknown][]);
   if (!isPlainObject(value)) return copyOf(structuredValues, value);
   const clone = { ...value };
   for (const name in clone) if (typeof clone[name] === 'object') clone[name] = cloneOf(clone[name]);
@@ -117,9 +117,9 @@ function tagged(value: unknown): unknown {
   if (Array.isArray(value)) return ['array', Array.from(value, tagged)];
   if (value instanceof Uint8Array) return ['bytes', binaryOf(value)];
   if (value instanceof Decimal) return ['decimal', String(value)];
-  if (value instanceof Date) return ['date', tagged(value.getTime())];
-  if (value instanceof Map) return ['map', tagged([...value])];
-  if (value instanceof Set) return ['set', tagged([...value])];
+  if (isDate(value)) return ['date', tagged(value.getTime())];
+  if (isMap(value)) return ['map', tagged([...value])];
+  if (isSet(value)) return ['set', tagged([...value])];
   if (isPlainObject(value)) return ['object', tagged(Object.entries(value).filter(([, field]) => field !== undefined))];
   const what = typeof value === 'object' ? `An instance of ${value.constructor?.name}` : `A ${typeof value}`;
   throw new TypeError(`${what} cannot be stored. Use plain data, or give the step a serde in its option 'value'.`);

@@ -1,7 +1,9 @@
 /** Reads the durations, sizes and counts in options. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
 import { byteUnits, durationUnits, numberOf } from '../../base/quantity.ts';
+import { isDate } from '../../base/realms.ts';
 
 /** Milliseconds, or a number with one of the units `ms`, `s`, `m`, `h` and `d`, such as `'5m'`. */
 export type Duration = number | string;
@@ -30,7 +32,7 @@ export function countOf(given: unknown, what: string, least: number): number {
 
 /** Returns the time in milliseconds since the epoch. @throws TypeError */
 export function timestampOf(given: unknown): number {
-  const ms = given instanceof Date ? given.getTime() : given;
+  const ms = isDate(given) ? given.getTime() : given;
   if (Number.isSafeInteger(ms) && (ms as number) >= 0) return ms as number;
   throw new TypeError(`A time must be a Date or whole milliseconds since 1970, not ${formatValue(given)}.`);
 }

@@ -1,7 +1,9 @@
 /** Reads a scalar from JSON. It accepts each spelling that has only one meaning. */
+
 import { fromLenientBase64 } from '../../base/base64.ts';
 import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
+import { isDate } from '../../base/realms.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
 import { Decimal } from '../decimal.ts';
 import { expected, unexpected } from '../errors.ts';
@@ -52,7 +54,7 @@ function scalarOf(type: ScalarType, given: unknown, spelling: ScalarSpelling): V
     case 'uuid':
       return readUuid(type, given, spelling);
     case 'date':
-      if (given instanceof Date) return parseDate(given.toJSON()?.replace('T00:00:00.000Z', '') ?? '');
+      if (isDate(given)) return parseDate(given.toJSON()?.replace('T00:00:00.000Z', '') ?? '');
       return typeof given === 'string' ? parseDate(given) : integerOf(given, 32, spelling);
     case 'time':
     case 'timestamp':
@@ -119,7 +121,7 @@ function readUuid({ isBinary }: UuidType, given: unknown, spelling: Spelling): s
 }
 
 function timeOf(type: TimeType, given: unknown, spelling: ScalarSpelling): number | bigint | undefined {
-  const text: unknown = given instanceof Date ? given.toJSON() : given;
+  const text: unknown = isDate(given) ? given.toJSON() : given;
   const count = integerOf(given, type.kind === 'time' && type.unit === 'millis' ? 32 : 64, spelling);
   return count ?? (typeof text === 'string' ? parseTime(type, text) : undefined);
 }

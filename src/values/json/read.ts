@@ -1,5 +1,7 @@
 /** Reads a typed value from JSON, or from a JavaScript value. Every way into a topic that has a schema goes through this file. */
+
 import { JsonNumber } from '../../base/json/tree.ts';
+import { isDate, isMap } from '../../base/realms.ts';
 import { listed } from '../../schema/avro/model.ts';
 import { Mismatch, within } from '../../schema/mismatch.ts';
 import { MAX_DEPTH } from '../../schema/types.ts';
@@ -110,6 +112,7 @@ class JsonReader {
 
   /** A map whose keys are not strings is a list of pairs. */
   #map(type: MapType, given: unknown, depth: number): Value | Mismatch {
+    if (isMap(given)) return unexpected(type, given, type.key.kind === 'string' ? 'a plain object' : 'a list of pairs');
     const hasNames = type.key.kind === 'string';
     if (!(hasNames ? isPlainObject(given) : Array.isArray(given))) return unexpected(type, given);
     const pairs = hasNames ? this.#keys(given as Members).map((key) => [key, (given as Members)[key]]) : (given as unknown[]);
@@ -177,7 +180,7 @@ function shapeOf(given: unknown): Shape {
   if (given === null) return 'null';
   if (typeof given === 'boolean') return 'boolean';
   if (typeof given === 'number' || typeof given === 'bigint' || given instanceof JsonNumber) return 'number';
-  if (typeof given === 'string' || given instanceof Uint8Array || given instanceof Date) return 'string';
+  if (typeof given === 'string' || given instanceof Uint8Array || isDate(given)) return 'string';
   return Array.isArray(given) ? 'array' : 'object';
 }
 

@@ -16,11 +16,12 @@ const application = defineStreams('latest', (from) => ({ latest: from.stream(ord
 test('a test cluster serves the SDK and streams', async () => {
   const cluster = await TestCluster.start({ topics: ['orders'] });
   const client = await cluster.client();
-  await client.producer({ compression: 'gzip' }).send(orders, order);
+  await client.producer({ compression: 'lz4' }).send(orders, order);
   const running = await application.start(client);
   await cluster.until(async () => (await running.stores.latest.get('a')) !== undefined);
   expect(await running.stores.latest.get('a')).toStrictEqual(order.value);
   await expect(client.admin.deleteTopic('none')).rejects.toBeInstanceOf(FlotillaError);
+  await expect(client.admin.deleteTopic('none')).rejects.toBeInstanceOf(require('@flotilla/client').FlotillaError);
   await running.close();
   await cluster[Symbol.asyncDispose]();
 });
@@ -37,7 +38,7 @@ test('a seed repeats its simulation', async () => {
 test('the test driver stores a value that has a schema', async () => {
   const driver = application.test();
   const value = { at: new Date(7) };
-  await driver.send(orders, { key: 'a', value });
+  await driver.send(orders, { key: 'a', value: structuredClone(value) });
   expect(await driver.stores.latest.get('a')).toStrictEqual(value);
 });
 
@@ -51,7 +52,8 @@ test('a connector sends what fetch has parsed', async () => {
   await connect.close();
 });
 
-test('the SDK reaches a real broker', async () => {
+test('the SDK reaches a real broker, with fake timers that advance', async () => {
+  jest.useFakeTimers({ advanceTimers: true });
   const client = await require('@flotilla/client').connect({ bootstrap: process.env.BOOTSTRAP });
   const name = `jest-${process.pid}`;
   await client.admin.createTopic({ name, partitions: 1 });

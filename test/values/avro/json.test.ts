@@ -66,7 +66,7 @@ describe('Avro as JSON', () => {
     ['bytes', '€', '$: expected bytes'],
     [fixedOf('F', 2), 'abc', '$: expected 2 bytes'],
     [enumOf('E', ['A', 'B']), 'a', "$: expected one of A, B, got 'a'"],
-    [mapOf('int'), new Map([['a', 1]]), '$: expected a map, got a Map'],
+    [mapOf('int'), new Map([['a', 1]]), '$: expected a plain object, got a Map'],
     [mapOf('int'), { 'a b': null }, "$['a b']: expected an int"],
     [['null', 'int'], true, '$: expected null or an int (a whole number of 32 bits), got true'],
   ])('a value that does not fit is refused with its path (%#)', (schema, value, message) => {

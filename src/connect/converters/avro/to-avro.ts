@@ -1,5 +1,7 @@
 /** Turns one of Connect's schemas into an Avro schema, and its values into those of that schema without logical types. */
+
 import { JsonNumber } from '../../../base/json/tree.ts';
+import { isMap } from '../../../base/realms.ts';
 import { MAP_ENTRY } from '../../../values/avro/confluent.ts';
 import { mapItems, refuse } from '../../../values/refusals.ts';
 import { BITS, isInteger, toLatin1 } from '../../../values/scalars.ts';
@@ -193,6 +195,6 @@ function defaultJson(value: AvroValue): unknown {
   if (value instanceof Uint8Array) return toLatin1(value);
   if (value instanceof Variant) return defaultJson(value.value);
   if (Array.isArray(value)) return value.map(defaultJson);
-  const entries: [AvroValue, AvroValue][] = value instanceof Map ? [...value] : Object.entries(value);
+  const entries: [AvroValue, AvroValue][] = isMap(value) ? [...value] : Object.entries(value);
   return Object.fromEntries(entries.map(([key, item]) => [key, defaultJson(item)]));
 }

@@ -1,7 +1,9 @@
 /** Writes Connect's data as JSON text: as Kafka's JsonConverter does, or in the natural form that sinks use. */
+
 import { toBase64 } from '../../../base/base64.ts';
 import { byIdentity } from '../../../base/cache.ts';
 import { JsonNumber } from '../../../base/json/tree.ts';
+import { isDate, isMap } from '../../../base/realms.ts';
 import { decimalText, doubleText, floatText } from '../../../java/numbers.ts';
 import { MAX_DEPTH } from '../../../schema/types.ts';
 import { Decimal } from '../../../values/decimal.ts';
@@ -127,7 +129,7 @@ export class JsonWriter {
     const [key, item] = [this.of(keys), this.of(values)];
     const name: Write = (value) => key(value).replace(/^null$/, '"null"');
     return (value) => {
-      if (!(value instanceof Map)) return refuse('a Map', value);
+      if (!isMap(value)) return refuse('a Map', value);
       if (keys?.type === 'string') return `{${mapItems(value, (entry) => `${name(entry[0])}:${item(entry[1])}`).join(',')}}`;
       return `[${mapItems(value, (entry) => `[${key(entry[0])},${item(entry[1])}]`).join(',')}]`;
     };
@@ -160,10 +162,10 @@ export class JsonWriter {
     if (value instanceof JsonNumber) return value.text;
     if (value instanceof Decimal) return this.#style.isNatural ? String(value) : decimalText(value);
     if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
-    if (value instanceof Date) return `"${instantOf('timestamp', value.getTime()).toISOString()}"`;
+    if (isDate(value)) return `"${instantOf('timestamp', value.getTime()).toISOString()}"`;
     if (depth >= MAX_DEPTH) throw tooDeep();
     if (Array.isArray(value)) return `[${mapItems(value, (item) => this.#any(item, depth + 1)).join(',')}]`;
-    if (value instanceof Map) {
+    if (isMap(value)) {
       if (![...value.keys()].every((key) => typeof key === 'string')) return this.#any([...value], depth);
       return `{${mapItems(value, ([key, item]) => `${this.#string(key)}:${this.#any(item, depth + 1)}`).join(',')}}`;
     }
