@@ -138,7 +138,7 @@ it.each([1, 6])('a file of %i MB cannot replace one that another task has writte
     Bucket: s3.Bucket,
     Key,
     Body: 'first\n',
-    Metadata: { 'flotilla-end': expect.stringMatching(`^${count - 1} ${topicId} c runs:${count},\\d+$`) },
+    Metadata: { 'flotilla-end': `${count - 1} ${topicId} c runs:${count}` },
   });
   await send('orders', Array(count + 1).fill('y'));
   await until(async () => expect(await connect.offsets('c')).toMatchObject([{ offset: { kafka_offset: 2 * count + 1 } }]));
