@@ -9,6 +9,8 @@ export interface RecordContent {
   readonly headers: readonly { readonly key: string; readonly value: Part }[];
 }
 
+declare const TextEncoder: new () => { encode(text: string): Uint8Array };
+
 const encoder = new TextEncoder();
 const number = new DataView(new ArrayBuffer(8));
 const numberBytes = new Uint8Array(number.buffer);
