@@ -73,11 +73,11 @@ export function consumeTests(): void {
     it('a restarted static member takes over its partitions without a rebalance', async () => {
       const topic = await createTopic(2);
       const groupId = fresh('group');
-      const member = (groupInstanceId: string) => new Reader({ groupId, groupInstanceId, heartbeatInterval: 200 });
+      const member = (groupInstanceId: string, heartbeatInterval = 200) => new Reader({ groupId, groupInstanceId, heartbeatInterval });
       await using other = await member('a').start([topic], { autocommit: false });
       // This member is not closed before its successor joins. The library leaves the group even for static members, but a process that dies
-      // does not.
-      const dies = await member('b').start([topic], { autocommit: false });
+      // does not. Nor does it send heartbeats: after a fenced one, the library would join again and fence the successor.
+      const dies = await member('b', 55_000).start([topic], { autocommit: false });
       await until(() => partitionsOf(other).length === 1 && partitionsOf(dies).length === 1);
       const partitions = partitionsOf(dies);
       let rebalances = 0;
