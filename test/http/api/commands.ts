@@ -9,7 +9,7 @@ export const restOfCommands: Readonly<Record<string, readonly string[] | string>
     [
       ...['dev', 'demo', 'start', 'format', 'completion', 'security init', 'security issue', 'controller recover'],
       ...['profile add', 'profile list', 'profile show', 'profile remove', 'log describe', 'log verify', 'log dump'],
-      ...['worker', 'connect plugins', 'connect install', 'sql test'],
+      ...['worker', 'connect plugins', 'connect install', 'sql test', 'version'],
     ].map((command) => [command, LOCAL]),
   ),
   ...Object.fromEntries(
