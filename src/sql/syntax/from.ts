@@ -120,7 +120,10 @@ function readFunction(cursor: Cursor): FromItem {
   if (call.kind !== 'call' || call.over !== undefined || call.isDistinct)
     throw new SqlError('FROM takes a stream, a table, a topic, a subquery or the call of a table function.', call);
   const hasOrdinality = cursor.take('WITH', 'ORDINALITY');
-  return { kind: 'function', call, hasOrdinality, alias: readSourceAlias(cursor), ...cursor.since(call) };
+  const alias = readSourceAlias(cursor);
+  if (cursor.sees('(') && /^JSONB?_TO_RECORD/.test(call.name))
+    throw new SqlError(`There is no function ${call.name}. Use JSONB_ARRAY_ELEMENTS, and ->> with a cast for each field.`, call);
+  return { kind: 'function', call, hasOrdinality, alias, ...cursor.since(call) };
 }
 
 function readSourceAlias(cursor: Cursor): Alias | undefined {

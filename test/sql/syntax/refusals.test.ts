@@ -26,6 +26,7 @@ describe('a refusal marks its place and says what to do', () => {
     ['SELECT * FROM s WINDOW HOPPING (SIZE 1 HOUR)', ')', 'Expected ", ADVANCE BY"'],
     ['SELECT * FROM s LIMIT 9007199254740992', '9007199254740992', 'at most'],
     ['SELECT * FROM s LIMIT -1', '-', '0 or more'],
+    ['SELECT * FROM s, JSONB_TO_RECORDSET(lines) AS l(sku text)', 'JSONB_TO_RECORDSET(lines)', 'JSONB_ARRAY_ELEMENTS'],
     ['SELECT * FROM', '', 'Expected a name, but found the end of the statement.'],
     ['SELECT f(a FROM s', 'FROM', 'Expected "," or ")", but found FROM.'],
     ['SELECT table FROM s', 'table', 'in backticks: `TABLE`'],
