@@ -26,6 +26,8 @@ export interface ScalarType {
   readonly isLocal?: true;
   /** On a STRING whose sample had times with digits beyond milliseconds. It only causes warnings. */
   readonly hasMicroseconds?: true;
+  /** On a STRING whose sample had only numbers in quotes, such as prices. It only causes warnings. */
+  readonly hasNumbers?: true;
   /** On a STRING, BYTES or JSON that is being put in order: texts go by their code points, and bytes have no sign. No column has it. */
   readonly collation?: 'C';
   /** On the JSON of a running plan without `jsonKeyOrder`: keys of one size go by their UTF-16 code units. It is never stored. */

@@ -9,6 +9,7 @@ import type { Arithmetic, Checked, CheckedOperation } from './checked.ts';
 import { converted, exactly, forced, isNull, unifiedList } from './coercion.ts';
 import { isOrderable } from './compare.ts';
 import { literalOf, valueOfLiteral } from './literals.ts';
+import { wasDocument } from './standard/documents.ts';
 import { withTimes, withTypedLiterals } from './standard/untyped.ts';
 import { asDecimal, commonType, isNumeric, isTemporal, sharedType, wholeDigits } from './widening.ts';
 
@@ -74,7 +75,10 @@ export function comparable(given: readonly Checked[], place: Place): Checked[] {
   for (const part of parts) {
     if (part.type.kind === 'NULL') throw new SqlError('The literal NULL cannot be compared. Write IS NULL or IS NOT NULL.', place);
     const both = sharedType(type, part.type) ?? timeOf(type, part.type) ?? timeOf(part.type, type);
-    if (both === undefined) throw new SqlError(`${typeText(type)} cannot be compared with ${typeText(part.type)}. Cast one side.`, place);
+    if (both === undefined) {
+      const advice = wasDocument(type) && wasDocument(part.type) ? 'Cast both sides with ::jsonb.' : 'Cast one side.';
+      throw new SqlError(`${typeText(type)} cannot be compared with ${typeText(part.type)}. ${advice}`, place);
+    }
     type = both;
   }
   return parts.map((part) => converted(part, type, 'widening', place) ?? forced(part, type, place));

@@ -106,7 +106,8 @@ function numberType({ counts }: Shape): SqlType {
 }
 
 /** One empty string must not make all times compare as text. */
-function stringType({ counts: { strings, dates, timestamps, zoned, microseconds } }: Shape): SqlType {
+function stringType({ counts: { strings, empty, numerals, dates, timestamps, zoned, microseconds } }: Shape): SqlType {
+  if (numerals > 0 && numerals + empty === strings) return { kind: 'STRING', hasNumbers: true };
   if (2 * (dates + timestamps) <= strings) return STRING;
   if (timestamps === 0) return ISO_DATE;
   return { kind: 'STRING', holds: 'TIMESTAMP', ...(zoned === 0 && { isLocal: true }), ...(microseconds > 0 && { hasMicroseconds: true }) };

@@ -20,11 +20,24 @@ const MAX_NAME_CHARS = 1 << 20;
 const DAY = /^\d{4}-\d\d-\d\d/;
 const DAY_CHARS = 10;
 const ZONE = /[a-z+-]/i;
+/** Digits after a leading zero are a code. */
+const NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?$/;
 
 export class Shape {
   /** Null is no kind. */
   readonly kinds = new Set<JsonKind>();
-  readonly counts = { strings: 0, dates: 0, timestamps: 0, zoned: 0, microseconds: 0, fractions: 0, long: 0, huge: 0 };
+  readonly counts = {
+    strings: 0,
+    empty: 0,
+    numerals: 0,
+    dates: 0,
+    timestamps: 0,
+    zoned: 0,
+    microseconds: 0,
+    fractions: 0,
+    long: 0,
+    huge: 0,
+  };
   /** In the order in which they first appeared. */
   readonly members = new Map<string, Shape>();
   /** The members for which there was no room. */
@@ -154,6 +167,8 @@ function kindOf(first: number): JsonKind | undefined {
 
 function countString({ counts }: Shape, text: string): void {
   counts.strings++;
+  if (text === '') counts.empty++;
+  if (NUMBER.test(text)) counts.numerals++;
   if (!DAY.test(text) || parseIsoTime(text) === undefined) return;
   counts[text.length === DAY_CHARS ? 'dates' : 'timestamps']++;
   if (ZONE.test(text.slice(DAY_CHARS + 1))) counts.zoned++;

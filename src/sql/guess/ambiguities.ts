@@ -7,11 +7,12 @@ import type { Place } from '../errors.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { parseIsoTime } from '../expressions/iso-times.ts';
 import { namesMicroseconds, READS_TIME_PARTS } from '../expressions/microseconds.ts';
+import { ORDERING_FUNCTIONS } from '../expressions/standard/collation.ts';
 import { isPath, wasDocument } from '../expressions/standard/documents.ts';
 import { operatorOf } from '../expressions/standard/nodes.ts';
 import { isMixed } from '../expressions/standard/untyped.ts';
 import { hasParameter } from '../pull/plan/correlation.ts';
-import type { Expression, Query } from '../syntax/tree.ts';
+import type { Expression, Ordering, Query } from '../syntax/tree.ts';
 import { childrenOf, fromItemsOf, partsOf } from '../syntax/walk.ts';
 import { containsKind, heldTime, NULL, type SqlType } from '../types.ts';
 import type { Integers } from './integers.ts';
@@ -21,8 +22,12 @@ const MESSAGES = {
     '/ keeps the fraction of guessed numbers, while PostgreSQL cuts that of integers. Write DIV(a, b) to cut it, or a::numeric / b to keep it.',
   timeText:
     "A guessed time becomes the text that its record has. Write x::timestamptz::text or x::timestamp::text for PostgreSQL's text, or TRIM(x) for the record's.",
+  jsonTime:
+    "A guessed time goes into JSON as the text that its record has. Write x::timestamptz or x::timestamp for PostgreSQL's text, or TRIM(x) for the record's.",
   objectText: "The text of a guessed object is not that of PostgreSQL's jsonb. Write x::jsonb::text for that.",
   numberText: 'The text of a NUMERIC has no trailing zeros. Write ROUND(x, 2) for a fixed number of places, or TRIM_SCALE(x) for none.',
+  textOrder:
+    "A field has numbers in quotes, which go by their text, so '10' is less than '9'. Write x::numeric, or x::text if you mean that.",
   microseconds: "A time has digits beyond milliseconds, which this query drops. Write DATE_TRUNC('milliseconds', x) if you mean that.",
   zone: "CAST to TIMESTAMP heeds a zone in the text, unlike PostgreSQL's. Write x::timestamptz to heed it, or x::timestamp to ignore it.",
   json: 'The type json is jsonb here, so it keeps neither spaces nor the order of keys. Write ::jsonb.',
@@ -42,7 +47,9 @@ const HAS_NO_ZEROS = /^(?:TRIM_SCALE|ROUND|TRUNC|FLOOR|CEIL|CEILING|DIV|SIGN|EXT
 const CUTS_FRACTION = /^(?:FLOOR|TRUNC|FROM_UNIXTIME)$/;
 const FINE_CLOCK = /:\d\d\.\d{3}0*[1-9]/;
 const FINE_INTERVAL = /[1-9]0{0,2} *(?:us|micro)|\.0*[1-9]\d* *(?:ms|milli)|\.\d{3}0*[1-9]\d* *s/i;
+const IS_ORDER = /^[<>]=?$/;
 const WRITES_TEXT = /^(?:CONCAT|CONCAT_WS|FORMAT)$/;
+const WRITES_JSON = /^(?:TO_JSONB?|JSONB?_(?:BUILD_OBJECT|BUILD_ARRAY|AGG|OBJECT_AGG))$/;
 
 /** `checked` has what the checker made of the query's expressions. `isSearchCut` says that a topic may have more fields than are known. */
 export function ambiguityWarnings(
@@ -79,12 +86,32 @@ function readsFraction(call: Expression): boolean {
 
 const COMPARISONS: readonly Expression['kind'][] = ['comparison', 'between', 'symmetric', 'in', 'inQuery', 'quantified'];
 const placeText = ({ start, end }: Place) => `${start}-${end}`;
+const isGuessedTimestamp = (type: SqlType) => heldTime(type)?.kind === 'TIMESTAMP';
 const isGuessedObject = (type: SqlType) => containsKind(type, 'STRUCT') && wasDocument(type);
 
 function comparedBy(node: Expression): readonly Expression[] {
   if (node.kind === 'call') return node.isDistinct || node.name === 'NULLIF' ? childrenOf(node) : (node.over?.partitionBy ?? []);
   if (node.kind === 'case') return node.operand === undefined ? [] : [node.operand];
   return COMPARISONS.includes(node.kind) ? childrenOf(node) : [];
+}
+
+const argumentsOf = (node: Expression) => (node.kind === 'call' ? childrenOf(node).slice(0, node.args.length) : []);
+const keysOf = (orderings: readonly Ordering[] = []) => orderings.map(({ expression }) => expression);
+
+function orderedBy(node: Expression): readonly Expression[] {
+  switch (node.kind) {
+    case 'call': {
+      const args = ORDERING_FUNCTIONS.has(node.name) ? argumentsOf(node) : [];
+      return [...args, ...[node.orderBy, node.withinGroup, node.over?.orderBy].flatMap((orderings) => keysOf(orderings))];
+    }
+    case 'comparison':
+    case 'quantified':
+      return IS_ORDER.test(node.operator) ? childrenOf(node) : [];
+    case 'inQuery':
+      return IS_ORDER.test(node.quantifier?.operator ?? '') ? childrenOf(node) : [];
+    default:
+      return node.kind === 'between' || node.kind === 'symmetric' ? childrenOf(node) : [];
+  }
 }
 
 class Finder {
@@ -110,10 +137,13 @@ class Finder {
     if (operator === '/' && kind === 'NUMERIC' && !isCut && this.#integers.mayBeInteger(node)) yield 'quotient';
     if (kind === 'STRING' && (node.kind === 'cast' || operator === '||' || WRITES_TEXT.test(functionOf(node))))
       yield* children.map((child) => this.#asText(child));
+    if (functionOf(node) === 'ARRAY_TO_STRING') yield* this.#itemsAsText(children[0] as Expression);
+    if (WRITES_JSON.test(functionOf(node)) && argumentsOf(node).some((arg) => isGuessedTimestamp(this.#typeOf(arg)))) yield 'jsonTime';
     if (children.some((child) => this.#hasMicroseconds(child)) && this.#showsFraction(node, parent)) yield 'microseconds';
     if (node.kind === 'cast' && !node.isStandard && castNameOf(node) === 'TIMESTAMP' && this.#mayHaveZone(node.operand)) yield 'zone';
     if (castNameOf(node) === 'JSON' && parent?.kind !== 'operator') yield 'json';
     if (comparedBy(node).some((each) => this.#isObject(each))) yield 'equalObjects';
+    if (orderedBy(node).some((each) => this.#hasNumbers(each))) yield 'textOrder';
     // A stored struct does not tell JSON's null from a missing field.
     const endsPath = isPath(node) && !isPath(parent) && parent?.kind !== 'field';
     if (endsPath && kind !== 'STRING' && isGuessedObject(this.#typeOf(children[0] as Expression))) yield 'document';
@@ -138,6 +168,8 @@ class Finder {
       ...query.joins.flatMap((join): readonly Expression[] => (join.form === 'NATURAL' ? this.#at(join) : (join.using ?? []))),
     ];
     if (keys.some((key) => this.#isObject(key))) yield 'equalObjects';
+    const orderings = [...query.orderBy, ...(query.namedWindows ?? []).flatMap(({ over }) => over.orderBy)];
+    if (keysOf(orderings).some((key) => this.#hasNumbers(key))) yield 'textOrder';
     // A field that the query names has the warning `mixed-field`.
     const stars = distinct.flatMap(({ items }) => items.filter((item) => item.kind === 'columns'));
     const unnamed = [...stars, ...query.joins.filter(({ form }) => form === 'NATURAL')].flatMap((place) => this.#at(place));
@@ -165,11 +197,26 @@ class Finder {
     return this.#hasGuessedObject && containsKind(this.#typeOf(node), 'STRUCT');
   }
 
+  #hasNumbers(node: Expression): boolean {
+    if (node.kind === 'row') return node.items.some((item) => this.#hasNumbers(item));
+    const type = this.#typeOf(node);
+    return type.kind === 'STRING' && type.hasNumbers === true;
+  }
+
   #asText(node: Expression): Ambiguity | undefined {
     const type = this.#typeOf(node);
-    if (heldTime(type)?.kind === 'TIMESTAMP') return 'timeText';
+    if (isGuessedTimestamp(type)) return 'timeText';
     if (this.#isObject(node) || (type.kind === 'JSON' && type.isGuessed && !type.isMixed)) return 'objectText';
     return type.kind === 'NUMERIC' && !HAS_NO_ZEROS.test(functionOf(node)) && !this.#integers.mayBeInteger(node) ? 'numberText' : undefined;
+  }
+
+  #itemsAsText(array: Expression): (Ambiguity | undefined)[] {
+    if (array.kind === 'array') return array.items.map((item) => this.#asText(item));
+    if (functionOf(array) === 'ARRAY_AGG') return argumentsOf(array).map((item) => this.#asText(item));
+    const type = this.#typeOf(array);
+    if (type.kind !== 'ARRAY') return [];
+    if (isGuessedTimestamp(type.element)) return ['timeText'];
+    return type.element.kind === 'NUMERIC' && type.element.sampled === 'fractions' ? ['numberText'] : [];
   }
 
   #mayHaveZone(node: Expression): boolean {

@@ -11,7 +11,7 @@ import { collected, textOf, type World } from './world.ts';
 const ORDERS = [
   { id: 15, price: 1.5, made: '2026-03-01T01:00:00+02:00', fine: '2026-03-01 01:00:00.000123', born: '2000-01-01', note: 'a', extra: 5 },
   { id: 27, buyer: { vipLevel: 2, home: { city: 'Oslo' } }, items: [{ sku: 'x' }, { sku: 'y', qty: 2 }], extra: { a: 1 } },
-  { id: 28, buyer: { home: { city: 'Rome' } } },
+  { id: 28, buyer: { home: { city: 'Rome' } }, rates: [0.5], sizes: [1] },
 ];
 const topicOf = (name: string, values: readonly object[]) => ({ name, columns: '', documents: values.map((each) => JSON.stringify(each)) });
 const shop = () => worldOf([topicOf('orders', ORDERS), topicOf('users', [{ age: 1 }])]);
@@ -31,6 +31,11 @@ test.for([
   ["'at ' || made", 'TRIM(x)', "'at ' || TRIM(made)"],
   ['buyer::text', 'x::jsonb::text', 'buyer::jsonb::text'],
   ["CONCAT(price, '!')", 'ROUND(x, 2)', 'ROUND(price, 2)::text, TRIM_SCALE(price)::text, id::text'],
+  ["ARRAY_TO_STRING(ARRAY[price], ',')", 'ROUND(x, 2)', "ARRAY_TO_STRING(ARRAY[id], ','), ARRAY_TO_STRING(ARRAY[note], ',')"],
+  ["ARRAY_TO_STRING(ARRAY_AGG(made), ',')", 'TRIM(x)', "ARRAY_TO_STRING(ARRAY_AGG(TRIM(made)), ',')"],
+  ["ARRAY_TO_STRING(rates, ',')", 'ROUND(x, 2)', "ARRAY_TO_STRING(sizes, ',')"],
+  ["JSON_BUILD_OBJECT('at', made)", 'goes into JSON', "JSON_BUILD_OBJECT('at', made::timestamptz, 'own', TRIM(made), 'on', born)"],
+  ['JSONB_AGG(made)', 'goes into JSON', 'JSONB_AGG(id ORDER BY made)'],
   ['fine - made', 'beyond milliseconds', "DATE_TRUNC('milliseconds', fine) - made, fine::date, fine > made"],
   ['EXTRACT(EPOCH FROM fine)', 'beyond milliseconds', "EXTRACT(HOUR FROM fine AT TIME ZONE 'UTC'), EXTRACT(EPOCH FROM made)"],
   ['CAST(note AS TIMESTAMP)', 'x::timestamptz', "note::timestamp, CAST('2026-03-01' AS TIMESTAMP)"],
@@ -64,6 +69,50 @@ test.for([
   expect(await warningsFor({ n: 1 }, { n: null }, {})).toEqual([expect.stringContaining('compared as structs')]);
   expect(await warningsFor(5, '5')).toContainEqual(expect.stringContaining('several types'));
   expect(await warningsFor(5)).toEqual([]);
+});
+
+function pricesOf(...prices: string[]): World {
+  const records = prices.map((price) => ({ price, line: { price } }));
+  return worldOf([topicOf('orders', records)]);
+}
+
+test.for([
+  'SELECT MAX($) FROM orders',
+  "SELECT GREATEST($, '10') FROM orders",
+  "SELECT 1 FROM orders WHERE $ > '10'",
+  "SELECT 1 FROM orders WHERE $ BETWEEN '5' AND '100'",
+  "SELECT 1 FROM orders WHERE $ < ALL (ARRAY['10'])",
+  'SELECT 1 FROM orders WHERE $ >= ALL (SELECT $ FROM orders)',
+  "SELECT 1 FROM orders WHERE ($, 1) > ('10', 1)",
+  'SELECT 1 FROM orders ORDER BY $',
+  'SELECT $ FROM orders ORDER BY 1',
+  'SELECT $ FROM orders ORDER BY price',
+  'SELECT * FROM (SELECT $ AS x FROM orders UNION SELECT $ FROM orders) u ORDER BY x',
+  'SELECT RANK() OVER (ORDER BY $) FROM orders',
+  'SELECT RANK() OVER w FROM orders WINDOW w AS (ORDER BY $)',
+  'SELECT ARRAY_AGG(1 ORDER BY $) FROM orders',
+  'SELECT PERCENTILE_DISC(0.5) WITHIN GROUP (ORDER BY $) FROM orders',
+])('%s has a warning if it puts numbers in order as text', async (sql) => {
+  const world = pricesOf('9.5', '120.50', '-3', '');
+  const warningsFor = (field: string, where = world) => warningsOf(where, sql.replaceAll('$', field));
+  for (const field of ['price', 'line.price']) expect(await warningsFor(field)).toEqual([expect.stringContaining('x::numeric')]);
+  expect(await warningsFor('price::text')).toEqual([]);
+  expect(await warningsFor('price', pricesOf('01234', '90210', '10115'))).toEqual([]);
+  expect(await warningsFor('price', pricesOf('1', 'a', 'b'))).toEqual([]);
+});
+
+test('numbers in strings need no warning where their order does not count, and keep it in a derived stream', async () => {
+  const world = pricesOf('9.5', '120.50');
+  const grouped = "SELECT price, COUNT(*), MAX(price::numeric) FROM orders WHERE price <> '1' GROUP BY price ORDER BY price::numeric";
+  expect(await warningsOf(world, grouped)).toEqual([]);
+  await runPersistent(world, 'STREAM', 'SELECT * FROM orders');
+  expect(await warningsOf(world, 'SELECT * FROM result ORDER BY price')).toEqual([expect.stringContaining('x::numeric')]);
+});
+
+test('objects with different fields are refused with the cast that compares them', async () => {
+  const world = worldOf([topicOf('changes', [{ before: { id: 1 }, after: { id: 1, name: 'a' } }])]);
+  await expect(world.rows('SELECT before IS DISTINCT FROM after FROM changes')).rejects.toThrow('Cast both sides with ::jsonb');
+  expect(await world.rows('SELECT before::jsonb IS DISTINCT FROM after::jsonb FROM changes')).toEqual([[true]]);
 });
 
 /** Only a record before the sample has these digits. */

@@ -5,7 +5,7 @@ import { SORTED_APART } from '../code-points.ts';
 import { stringOf } from '../literals.ts';
 import { retyped } from './nodes.ts';
 
-const ORDERING_FUNCTIONS = new Set(
+export const ORDERING_FUNCTIONS = new Set(
   'MIN MAX GREATEST LEAST MODE PERCENTILE_DISC TOPK TOPKDISTINCT ARRAY_MIN ARRAY_MAX ARRAY_SORT'.split(' '),
 );
 
