@@ -134,6 +134,17 @@ describe('aggregates', () => {
     ]);
   });
 
+  test('EMIT FINAL also gives the windows that one jump in time closes and takes past their retention', async () => {
+    const window = 'WINDOW HOPPING (SIZE 2 SECONDS, ADVANCE BY 1 SECOND, RETENTION 3 SECONDS, GRACE PERIOD 1 SECOND)';
+    const select = `SELECT id, WINDOWSTART AS since, COUNT(*) AS n FROM orders ${window} GROUP BY id EMIT FINAL`;
+    const inputs = [1_000, 2_000, 7 * 86_400_000].map((time) => order(1, 'a', 1, time));
+    expect(await table(select, ...inputs)).toEqual([
+      [1, { SINCE: 0, N: 1 }],
+      [1, { SINCE: 1_000, N: 2 }],
+      [1, { SINCE: 2_000, N: 1 }],
+    ]);
+  });
+
   test('merged sessions know which row came last', async () => {
     const select = 'SELECT id, LATEST_BY_OFFSET(amount) AS last FROM orders WINDOW SESSION (1 SECOND) GROUP BY id';
     const changes = await table(select, order(1, 'a', 1, 2_000), order(1, 'a', 2, 0), order(1, 'a', null, 1_000));
