@@ -33,3 +33,21 @@ it('a running query places keys by the partitions of an output that was created 
       expect(rows.toSorted()).toEqual(keys.map((key) => [key, partitionForKey(new TextEncoder().encode(key), partitions)]));
     }
   }));
+
+it('a table that groups by the key goes on counting when its source gains partitions', () =>
+  withWorkers(1, async (workers, cluster) => {
+    const keys = [...'abcdefgh'];
+    const { admin } = await cluster.client();
+    await workers.run(`
+      CREATE STREAM s (k STRING KEY, n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=2);
+      CREATE TABLE counts AS SELECT k, COUNT(*) AS n FROM s GROUP BY k;`);
+    const countEach = async (count: number) => {
+      const producer = (await cluster.client()).producer();
+      await Promise.all(keys.map((key) => producer.send('s', { key, value: '{"n":1}' })));
+      const expected = keys.map((key) => [key, count]);
+      await cluster.until(async () => expect((await workers.rows('SELECT k, n FROM counts;')).toSorted()).toEqual(expected), '2m');
+    };
+    await countEach(1);
+    await admin.createPartitions('s', 5);
+    await countEach(2);
+  }));

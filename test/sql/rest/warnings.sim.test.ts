@@ -40,6 +40,9 @@ it('says that a table has stopped or lacks rows, and that a query has failed on 
     await site.parts.client.producer().send('COPY', { key: 'a', value: '{' });
     await cluster.until(() => expectWarnings(pull, 'its query CTAS_SUMS_1 has skipped or lost 1 record.'));
     await expectWarnings('SELECT SUM(n) FROM copy;', 'failed on 1 row');
+    const described = { id: 'CTAS_SUMS_1', tasks: [{ failed: 1 }] };
+    const counts = [{ queryDescriptions: [{ id: 'CSAS_COPY_0' }, described, { queryType: 'PUSH' }] }, { queryDescription: described }];
+    await cluster.until(async () => expect(await site.ksql('SHOW QUERIES EXTENDED; EXPLAIN CTAS_SUMS_1;')).toMatchObject(counts));
     const failing = 'SELECT n / 0 FROM orders EMIT CHANGES LIMIT 1;';
     const row = { row: { columns: [null] }, warnings: [{ kind: 'skipped-rows' }] };
     expect((await site.call('POST /query', { sql: failing, properties: EARLIEST })).json()[1]).toMatchObject(row);
