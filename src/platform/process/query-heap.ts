@@ -12,6 +12,8 @@ export interface Collector {
   sizes(): { readonly youngBytes: number; readonly oldBytes: number };
   letYoungGrow(mayGrow: boolean): void;
   collect(): void;
+  /** Collects once the query that is ending has let go of its rows. */
+  collectSoon(): void;
 }
 
 const v8Collector: Collector = {
@@ -27,6 +29,7 @@ const v8Collector: Collector = {
     setFlagsFromString('--no-expose-gc');
     gc();
   },
+  collectSoon: () => void setImmediate(() => setImmediate(v8Collector.collect)),
 };
 
 /** V8 is asked when the queries have taken this much more, so small queries cost nothing. */
@@ -56,7 +59,7 @@ export class QueryHeap {
     this.#otherBytes = Math.min(this.#otherBytes, oldBytes - this.#heldBytes);
     const garbageBytes = oldBytes - this.#heldBytes - this.#otherBytes;
     // A collection stops the thread for a time that grows with what stays. So only large queries cause one, and only if it frees much.
-    if (this.#heldBytes < this.#limitBytes / 8 || garbageBytes < Math.max(this.#limitBytes, oldBytes) / 4) return;
+    if (this.#heldBytes < this.#limitBytes / 8 || garbageBytes < Math.max(this.#limitBytes, oldBytes) / 8) return;
     this.#collector.collect();
     this.#otherBytes = this.#collector.sizes().oldBytes - this.#heldBytes;
   }
@@ -66,6 +69,8 @@ export class QueryHeap {
     this.#heldBytes -= bytes;
     this.#checkedBytes = Math.min(this.#checkedBytes, this.#heldBytes);
     if (this.#heldBytes < STEP_BYTES) this.#letYoungGrow(true);
+    // Otherwise the next query would begin on top of these rows.
+    if (bytes >= this.#limitBytes / 2 && bytes >= this.#collector.sizes().oldBytes / 4) this.#collector.collectSoon();
   }
 
   #letYoungGrow(mayGrow: boolean): void {

@@ -6,10 +6,12 @@ const MIB = 1 << 20;
 /** A limit of 64 MiB, and a mock of V8 that collects only when it is told to. Sizes are in MiB. */
 function workerWith(other: number) {
   const v8 = { young: 2, live: other, old: other, peak: 0, mayGrow: true, collections: 0 };
+  const collect = () => Object.assign(v8, { old: v8.live, collections: v8.collections + 1 });
   const heap = new QueryHeap(64 * MIB, {
     sizes: () => ({ youngBytes: v8.young * MIB, oldBytes: v8.old * MIB }),
     letYoungGrow: (mayGrow) => Object.assign(v8, { mayGrow }),
-    collect: () => Object.assign(v8, { old: v8.live, collections: v8.collections + 1 }),
+    collect,
+    collectSoon: collect,
   });
   /** Returns a function that ends the query. */
   function query(size: number): () => void {
@@ -27,10 +29,16 @@ function workerWith(other: number) {
   return { v8, query };
 }
 
-test('the rows of large queries that have ended do not pile up', () => {
+test('the rows of a query near its limit are gone before the next one starts', () => {
   const { v8, query } = workerWith(30);
   for (let round = 0; round < 5; round++) query(64)();
-  expect(v8).toMatchObject({ peak: 30 + 64 + 8, collections: 4 });
+  expect(v8).toMatchObject({ peak: 30 + 64, collections: 5 });
+});
+
+test('the rows of smaller queries that have ended do not pile up', () => {
+  const { v8, query } = workerWith(30);
+  for (let round = 0; round < 5; round++) query(24)();
+  expect(v8).toMatchObject({ peak: 30 + 24 + 8, collections: 4 });
 });
 
 test.each([
