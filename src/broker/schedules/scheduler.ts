@@ -6,6 +6,7 @@ import type { ScheduleChange, ScheduleSettings } from '../../queue/schedules/cha
 import { type Schedule, ScheduleTable } from '../../queue/schedules/table.ts';
 import { partitionForKey } from '../../record/partitioner.ts';
 import type { Partition } from '../partition/partition.ts';
+import { RefusedRecordsError } from '../partition/refused-records.ts';
 import { ChangeWriter } from '../queues/change-writer.ts';
 import { type Calendar, calendarOf, keyOf } from './calendar.ts';
 import type { ScheduleContext } from './context.ts';
@@ -23,6 +24,8 @@ const ROUND_MS = 50;
 const MAX_SENDING_BYTES = 8 << 20;
 /** A quota saves 250 ms for a burst, so a longer sleep would leave some of it unused. */
 const THROTTLED_MS = 200;
+/** A schema's own refusal quotes the record, and those who may not read the topic see problems too. */
+const SCHEMA_PROBLEM = "Its record does not fit the topic's schema (flotilla.schema.validation). Set the schedule again to see why.";
 const RECHECK_MS = 5_000;
 const NEVER = Number.POSITIVE_INFINITY;
 const NO_SCHEDULES = new ScheduleTable();
@@ -239,12 +242,13 @@ export class Scheduler {
   /** Sets the schedules aside whose records the topic refuses, so that they do not hold up the others of their batch. */
   async #checkRecords(all: readonly ScheduleSettings[]): Promise<void> {
     const { environment, checkRecord, failureOf } = this.context;
+    const problemOf = (error: unknown) => (error instanceof RefusedRecordsError ? SCHEMA_PROBLEM : failureOf(error).message);
     for (const [at, settings] of all.entries()) {
       if (at % 100 === 99) await new Promise<void>((resolve) => environment.nextTurn(resolve));
       if (!this.leads) return;
       this.#notesOf(settings).refusal = await checkRecord(this.home, settings).then(
         () => undefined,
-        (error: unknown) => ({ problem: failureOf(error).message, recheckAtMs: environment.monotonicMs() + RECHECK_MS }),
+        (error: unknown) => ({ problem: problemOf(error), recheckAtMs: environment.monotonicMs() + RECHECK_MS }),
       );
     }
   }

@@ -1,6 +1,8 @@
 /** A schedule sends with its owner's rights. Bob is a super user. */
 import { expect, test } from 'vitest';
 import { loadCron } from '../../../src/broker/schedules/calendar.ts';
+import { defineTopic } from '../../../src/client/index.ts';
+import { jsonSchema } from '../../../src/client/schemas/index.ts';
 import { BOB, GuardedCluster } from './guarded-cluster.ts';
 
 await loadCron();
@@ -30,6 +32,8 @@ test('a schedule waits while its owner lacks the right or is removed, until it g
   expect(await outcome()).toEqual([true, undefined]);
   await world.grant();
   expect(await outcome()).toEqual([false, expect.stringContaining('flotilla acl add User:alice write topic:jobs')]);
+  await world.grant('write topic jobs', 'deny write topic jobs');
+  expect(await outcome()).toEqual([false, expect.stringMatching(/^(?!.*acl add).*acl check User:alice write topic:jobs/)]);
   await world.grant('write topic jobs');
   expect(await outcome()).toEqual([true, undefined]);
   await world.settle(bob.users.revoke('alice'));
@@ -55,4 +59,19 @@ test("a writer of the same topic can neither see nor change another's schedule, 
   expect(await world.settle(alice.set('jobs', 'beat', { ...spec, value: 'mine' }))).toMatchObject({ owner: 'User:alice' });
   const giving = alice.setOwner('jobs', 'beat', { owner: 'bob' });
   await expect(world.settle(giving)).rejects.toMatchObject({ code: 'CLUSTER_AUTHORIZATION_FAILED' });
+});
+
+test("a schedule's problem does not quote its record to somebody who may not read the topic", async () => {
+  await using world = await withTopic();
+  const { alice, bob } = world;
+  await world.settle(bob.schedules.set(defineTopic('jobs', { value: jsonSchema<string>({ type: 'string' }) }), 'typed', spec));
+  const { value: typed } = (await world.settle(bob.schedules.describe('jobs', 'typed'))).record!;
+  const notJson = Buffer.concat([typed!.subarray(0, 5), Buffer.from(spec.value)]);
+  await world.settle(bob.schedules.set('jobs', 'beat', { ...spec, value: notJson }));
+  await world.settle(bob.alterTopicConfigs('jobs', { set: { 'flotilla.schema.validation': 'payload' } }));
+  await world.grant('alter topic jobs');
+  await world.cluster.time.run(5_000);
+  const { problem } = await world.settle(alice.describe('jobs', 'beat'));
+  expect(problem).toContain('flotilla.schema.validation');
+  expect(problem).not.toContain(spec.value);
 });

@@ -1,6 +1,7 @@
 /** What a schedule needs in order to send: a topic that takes its record, and an owner who may write there. */
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted, shellArgument } from '../../../base/format-value.ts';
+import { grantAdvice } from '../../../base/grant-advice.ts';
 import { isInternal, isWorkersOwn } from '../../../base/internal-topics.ts';
 import type { ScheduleSettings, TickRecord } from '../../../queue/schedules/changes.ts';
 import { sizeOfRecord } from '../../../queue/schedules/table.ts';
@@ -63,9 +64,10 @@ function judgeOwner({ authorizer, metadata }: BrokerContext, topic: string, { na
   const { principal, host } = owner;
   const stamp = readStamp(owner.stamp);
   const isRemoved = wasRemoved(metadata.image.security, principal, stamp);
-  if (!isRemoved && authorizer.allows({ principal, host, claim: stamp.claim }, 'produce', topic)) return undefined;
+  const who = { principal, host, claim: stamp.claim };
+  if (!isRemoved && authorizer.allows(who, 'produce', topic)) return undefined;
   const advice = `\`flotilla schedule owner ${topic} ${shellArgument(name)} USER\` gives it another.`;
   if (isRemoved) return `Its owner ${principal} was removed. ${advice}`;
-  const grant = `flotilla acl add ${shellArgument(principal)} write topic:${topic}`;
-  return `Its owner ${principal} may not write to ${topic}. \`${grant}\` grants that, and ${advice}`;
+  const right = { principal, operation: 'write', resourceType: 'topic', name: topic };
+  return `Its owner ${principal} may not write to ${topic}. ${grantAdvice(right, authorizer.forbids(who, 'produce', topic))} Or ${advice}`;
 }
