@@ -2,28 +2,16 @@
  * CRC32C (Castagnoli; RFC 3720 appendix B.4) in JavaScript, using slicing-by-16. It is for code without a native implementation, such as
  * the client. `src/platform/crc32c.ts` has the native one.
  */
+import { Crc, slicingTables } from '../base/crc.ts';
 import type { Crc32c } from './types.ts';
 
 /** The Castagnoli polynomial, bits reversed. */
 const POLYNOMIAL = 0x82f63b78;
 const SLICES = 16;
 
-/** Table s maps a byte to its effect on the checksum when s more bytes follow it. The tables are consecutive, with 256 entries each. */
-const tables = buildTables();
+const tables = slicingTables(POLYNOMIAL, SLICES);
 
-function buildTables(): Int32Array {
-  const built = new Int32Array(SLICES * 256);
-  for (let byte = 0; byte < 256; byte++) {
-    let crc = byte;
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ POLYNOMIAL : crc >>> 1;
-    built[byte] = crc;
-  }
-  for (let i = 256; i < built.length; i++) {
-    const before = built[i - 256] as number;
-    built[i] = (before >>> 8) ^ (built[before & 0xff] as number);
-  }
-  return built;
-}
+export const CASTAGNOLI = new Crc(POLYNOMIAL);
 
 /**
  * Returns the unsigned CRC32C of `bytes`. `seed` is the checksum of the preceding bytes: `crc32c(b, crc32c(a))` is the checksum of a

@@ -97,7 +97,7 @@ function readEntries(bytes: Uint8Array): unknown {
 }
 
 function readIndexRows(bytes: Uint8Array, count: number): unknown {
-  const rows = Array.from({ length: count }, (_, at) => readIndexRow(bytes, at * 72, crc32));
+  const rows = Array.from({ length: count }, (_, at) => readIndexRow(bytes, at * 72));
   if (rows.includes(undefined)) return undefined;
   return rows.map((row) => [
     row?.index,
@@ -248,13 +248,13 @@ export const formats: readonly Format[] = [
     name: 'segment-index-v5',
     write: () => {
       const was = new Uint8Array(3 * 72);
-      for (const [at, entry] of log.entries()) putIndexRow(was, at * 72, entry, { position: 0, timestampBefore: -1 }, crc32);
-      const [, config, batch] = [0, 72, 144].map((at) => readIndexRow(was, at, crc32) as IndexRow) as [IndexRow, IndexRow, IndexRow];
+      for (const [at, entry] of log.entries()) putIndexRow(was, at * 72, entry, { position: 0, timestampBefore: -1 });
+      const [, config, batch] = [0, 72, 144].map((at) => readIndexRow(was, at) as IndexRow) as [IndexRow, IndexRow, IndexRow];
       const left = batchPayload(0, 3, 70, 900);
       const bytes = new Uint8Array(3 * 72);
-      const timestampBefore = putSparseRow(bytes, 0, batch, left, { position: 0, timestampBefore: -1 }, crc32);
-      putSparseRow(bytes, 72, batch, new Uint8Array(0), { position: 70, timestampBefore }, crc32);
-      putSparseRow(bytes, 144, config, new Uint8Array(0), { position: 70, timestampBefore: -1 }, crc32);
+      const timestampBefore = putSparseRow(bytes, 0, batch, left, { position: 0, timestampBefore: -1 });
+      putSparseRow(bytes, 72, batch, new Uint8Array(0), { position: 70, timestampBefore });
+      putSparseRow(bytes, 144, config, new Uint8Array(0), { position: 70, timestampBefore: -1 });
       return bytes;
     },
     read: (bytes) => readIndexRows(bytes, 3),
@@ -272,7 +272,7 @@ export const formats: readonly Format[] = [
       let timestampBefore = -1;
       // An entry without a timestamp comes last. Its row has the timestamp of the previous batch.
       for (const [at, entry] of [...log, ...log.slice(1, 2)].entries()) {
-        timestampBefore = putIndexRow(bytes, at * 72, entry, { position: at * 10, timestampBefore }, crc32);
+        timestampBefore = putIndexRow(bytes, at * 72, entry, { position: at * 10, timestampBefore });
       }
       return bytes;
     },

@@ -76,7 +76,7 @@ const formats: readonly Newer[] = [
   {
     name: 'a segment index row',
     bytes: newer(readGolden('segment-index-v4').slice(0, 72), 57, { at: 68, from: 0, to: 68 }),
-    read: (bytes) => readIndexRow(bytes, 0, crc32),
+    read: (bytes) => readIndexRow(bytes, 0),
     says: /row of a segment was written by a newer release \(format 99, this one reads up to 5\)\. Start that release/,
   },
   {

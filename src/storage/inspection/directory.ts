@@ -152,6 +152,6 @@ async function readReplica(
     if (snapshot !== undefined) snapshots.push(snapshot);
     else damage.push({ file: `${directory}/${name}`, position: 0, what: 'does not match its checksum, or was written by a newer release' });
   }
-  const segments = await listSegments({ disk, directory, crc32 });
+  const segments = await listSegments({ disk, directory });
   return { group, directory, replicaId: owner, wal, segments, snapshots };
 }

@@ -54,13 +54,9 @@ export interface StoredLogOptions extends Checksums {
 }
 
 /** Lists the segments in a replica's directory, in order. Crash leftovers are ignored, because the next startup removes them. */
-export async function listSegments({
-  disk,
-  directory,
-  crc32,
-}: Pick<StoredLogOptions, 'disk' | 'directory' | 'crc32'>): Promise<StoredSegment[]> {
+export async function listSegments({ disk, directory }: Pick<StoredLogOptions, 'disk' | 'directory'>): Promise<StoredSegment[]> {
   const names = await disk.list(directory);
-  const { segments } = await findSegments(disk, directory, crc32, names);
+  const { segments } = await findSegments(disk, directory, names);
   const stored: StoredSegment[] = [];
   for (const { name: base, cleaned } of segments) {
     const entries = cleaned?.rows ?? (await rowsOf(disk, directory, base));
@@ -210,7 +206,7 @@ class SegmentReader {
 
   async #row(at: number): Promise<IndexRow | undefined> {
     const bytes = await this.#rows?.at(at * INDEX_ROW_BYTES, INDEX_ROW_BYTES);
-    const row = bytes && readIndexRow(bytes, 0, this.#options.crc32);
+    const row = bytes && readIndexRow(bytes, 0);
     if (row === undefined || row.isSparse !== this.#cleaned) return undefined;
     return this.#cleaned || row.index === this.#base.index + at ? row : undefined;
   }
@@ -243,8 +239,7 @@ class SegmentReader {
     const due = this.#ends[row.file as PayloadFile] ?? row.position;
     if (row.position !== due) return { in: 'row', what: 'is not where the payload before it ends' };
     if (payload.length < row.length) return { in: 'payload', what: `has ${payload.length} of its ${row.length} bytes` };
-    if (!isHeadOf(row, payload, this.#options.crc32) || !payloadIntact(entry, this.#options))
-      return { in: 'payload', what: 'does not match its checksum' };
+    if (!isHeadOf(row, payload) || !payloadIntact(entry, this.#options)) return { in: 'payload', what: 'does not match its checksum' };
     const timestamp = this.#timestamp === undefined ? row.maxTimestamp : Math.max(this.#timestamp, maxTimestampOf(entry));
     if (row.isRunning && row.maxTimestamp !== timestamp)
       return { in: 'row', what: `states ${row.maxTimestamp} as the greatest timestamp so far, not ${timestamp}` };

@@ -59,7 +59,7 @@ export class LogReader {
     };
     const stored = await this.#from(segment, () => segment.readBatches(offset, maxBytes, take).catch(release));
     if (stored === undefined || stored === 'replaced') return stored;
-    const { bytes, nextOffset, damaged } = wholeBatches(stored, offset, untilOffset, checksums);
+    const { bytes, nextOffset, damaged } = wholeBatches(stored, offset, untilOffset, checksums.crc32c);
     if (damaged) {
       this.#options.context.damaged(segment.base.index);
       // Serve the batches before the damaged one. The next read starts at the damage and fails.

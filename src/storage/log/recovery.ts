@@ -150,8 +150,8 @@ async function openSegments(
   synced: number | undefined,
   firstIndex: number,
 ): Promise<{ segments: Segment[]; whole: boolean }> {
-  const { disk, directory, checksums } = access;
-  const found = await findSegments(disk, directory, checksums.crc32, names);
+  const { disk, directory } = access;
+  const found = await findSegments(disk, directory, names);
   for (const name of found.leftovers) await disk.remove(`${directory}/${name}`);
   const stays = ({ name }: FoundSegment) => name.index >= firstIndex && (synced === undefined || name.index <= synced);
   for (const other of found.segments) if (!stays(other)) await removeFiles(disk, directory, names, other.name);

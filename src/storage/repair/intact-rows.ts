@@ -3,7 +3,6 @@ import type { DiskFile } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { SegmentBase } from '../segment/files.ts';
 import { INDEX_ROW_BYTES, type IndexRow, PayloadFile, readIndexRow } from '../segment/rows.ts';
-import type { Crc32 } from '../wal/frame.ts';
 
 /** Rows read at once. */
 const SCAN_ROWS = 8192;
@@ -17,13 +16,11 @@ export interface PayloadPosition {
 export class IntactRows {
   readonly #file: DiskFile;
   readonly #base: SegmentBase;
-  readonly #crc32: Crc32;
 
   /** `file` is the `.entries` file of the segment that begins at `base`. */
-  constructor(file: DiskFile, base: SegmentBase, crc32: Crc32) {
+  constructor(file: DiskFile, base: SegmentBase) {
     this.#file = file;
     this.#base = base;
-    this.#crc32 = crc32;
   }
 
   async at(index: number): Promise<IndexRow | undefined> {
@@ -57,7 +54,7 @@ export class IntactRows {
       const count = Math.min(SCAN_ROWS, to - index + 1);
       const bytes = await this.#file.read((index - this.#base.index) * INDEX_ROW_BYTES, count * INDEX_ROW_BYTES);
       for (let i = 0; i < count; i++) {
-        const row = readIndexRow(bytes, i * INDEX_ROW_BYTES, this.#crc32);
+        const row = readIndexRow(bytes, i * INDEX_ROW_BYTES);
         if (row?.index === index + i) visit(row);
       }
     }

@@ -119,14 +119,14 @@ export class SegmentsRepair implements LogRepair {
   }
 
   async #write({ base, next, before }: Found, entries: readonly Entry[], damagedTo: number): Promise<void> {
-    const { disk, directory, log, crc32, failed } = this.#options;
+    const { disk, directory, log, failed } = this.#options;
     const first = must(entries[0], 'there are entries to write');
     const last = must(entries.at(-1), 'there are entries to write');
     const end = next === undefined ? log.writtenIndex : next.index - 1;
     assert(first.index >= base.index && last.index <= end, 'the entries are of the segment', { first: first.index, last: last.index, end });
     const files = new RepairedFiles(disk, `${directory}/${segmentName(base)}`, failed);
     try {
-      const intact = new IntactRows(await files.open('entries'), base, crc32);
+      const intact = new IntactRows(await files.open('entries'), base);
       const rows = await intact.between(first.index, last.index);
       const { place, ...start } = await intact.positionOf(first.index);
       const previous = start.previous ?? (await this.#endOf(before, base));
@@ -148,7 +148,7 @@ export class SegmentsRepair implements LogRepair {
     return withFile(disk, `${directory}/${segmentName(before)}.entries`, async (file) => {
       // A cleaned segment has gaps in its rows, but its last row is always its last entry.
       const place = before.generation === 0 ? index - 1 - before.index : Math.floor((await file.size()) / INDEX_ROW_BYTES) - 1;
-      const row = readIndexRow(await file.read(place * INDEX_ROW_BYTES, INDEX_ROW_BYTES), 0, this.#options.crc32);
+      const row = readIndexRow(await file.read(place * INDEX_ROW_BYTES, INDEX_ROW_BYTES), 0);
       return row?.index === index - 1 ? row : undefined;
     });
   }
@@ -156,10 +156,10 @@ export class SegmentsRepair implements LogRepair {
   /** Returns the row after the damage, from this segment or the next, or undefined if it is no longer known. */
   async #following(intact: IntactRows, next: SegmentName | undefined, index: number): Promise<IndexRow | undefined> {
     if (index !== next?.index) return intact.at(index);
-    const { disk, directory, crc32 } = this.#options;
+    const { disk, directory } = this.#options;
     const path = `${directory}/${segmentName(next)}.entries`;
     if (!(await disk.exists(path))) return undefined;
-    return withFile(disk, path, (file) => new IntactRows(file, next, crc32).at(index));
+    return withFile(disk, path, (file) => new IntactRows(file, next).at(index));
   }
 
   async #put(
@@ -169,14 +169,13 @@ export class SegmentsRepair implements LogRepair {
     rows: ReadonlyMap<number, IndexRow>,
     place: PayloadPosition,
   ): Promise<void> {
-    const { crc32 } = this.#options;
     const file = payloadFileOf(entry);
     const own = rows.get(entry.index);
-    const isWhole = own !== undefined && matchesRow(own, entry) && isHeadOf(own, entry.payload, crc32);
+    const isWhole = own !== undefined && matchesRow(own, entry) && isHeadOf(own, entry.payload);
     const position = isWhole ? own.position : place.ends[file];
     if (entry.payload.length > 0) await files.write(file === PayloadFile.log ? 'log' : 'control', position, entry.payload);
     const row = new Uint8Array(INDEX_ROW_BYTES);
-    place.timestamp = putIndexRow(row, 0, entry, { position, timestampBefore: place.timestamp }, crc32);
+    place.timestamp = putIndexRow(row, 0, entry, { position, timestampBefore: place.timestamp });
     place.ends[file] = position + entry.payload.length;
     // Keep a correct row unchanged, even if it has an earlier version.
     const isRight = isWhole && (!own.isRunning || own.maxTimestamp === place.timestamp);

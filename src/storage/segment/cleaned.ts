@@ -110,8 +110,7 @@ export class CleanedSegment {
   }
 
   #putRow(rows: Uint8Array, place: number, was: IndexRow, payload: Uint8Array, position: number): void {
-    const { crc32 } = this.#checksums;
-    this.#timestamp = putSparseRow(rows, place * INDEX_ROW_BYTES, was, payload, { position, timestampBefore: this.#timestamp }, crc32);
+    this.#timestamp = putSparseRow(rows, place * INDEX_ROW_BYTES, was, payload, { position, timestampBefore: this.#timestamp });
     this.#lastIndex = was.index;
   }
 

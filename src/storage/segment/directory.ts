@@ -2,7 +2,6 @@
 import type { Disk } from '../../base/environment.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
 import { fileSize, withFile } from '../disk/files.ts';
-import type { Crc32 } from '../wal/frame.ts';
 import { EXTENSIONS, parseSegmentName, type SegmentName, segmentName } from './files.ts';
 import { INDEX_ROW_BYTES, readIndexRow } from './rows.ts';
 
@@ -32,7 +31,7 @@ export interface FoundSegments {
  * Finds the valid segments. For each start index, the newest generation with a rows file is valid, unless it was merged into the preceding
  * segment. `names` is the directory listing.
  */
-export async function findSegments(disk: Disk, directory: string, crc32: Crc32, names: readonly string[]): Promise<FoundSegments> {
+export async function findSegments(disk: Disk, directory: string, names: readonly string[]): Promise<FoundSegments> {
   const newest = new Map<number, SegmentName>();
   for (const name of named(names, 'entries')) {
     if (name.generation >= (newest.get(name.index)?.generation ?? 0)) newest.set(name.index, name);
@@ -40,7 +39,7 @@ export async function findSegments(disk: Disk, directory: string, crc32: Crc32, 
   const segments: FoundSegment[] = [];
   for (const name of [...newest.values()].sort((a, b) => a.index - b.index)) {
     if (name.index <= (segments.at(-1)?.cleaned?.end?.index ?? 0)) continue;
-    segments.push({ name, cleaned: name.generation === 0 ? undefined : await inspectSegment(disk, directory, name, crc32) });
+    segments.push({ name, cleaned: name.generation === 0 ? undefined : await inspectSegment(disk, directory, name) });
   }
   const counting = new Set(segments.map((segment) => segmentName(segment.name)));
   const isBegun = ({ index, generation }: SegmentName) => generation === 0 && !newest.has(index);
@@ -63,10 +62,10 @@ export async function rowsOf(disk: Disk, directory: string, name: SegmentName): 
   return Math.floor((await fileSize(disk, `${directory}/${segmentName(name)}.entries`)) / INDEX_ROW_BYTES);
 }
 
-function inspectSegment(disk: Disk, directory: string, name: SegmentName, crc32: Crc32): Promise<FoundSegment['cleaned']> {
+function inspectSegment(disk: Disk, directory: string, name: SegmentName): Promise<FoundSegment['cleaned']> {
   return withFile(disk, `${directory}/${segmentName(name)}.entries`, async (file) => {
     const rows = Math.floor((await file.size()) / INDEX_ROW_BYTES);
-    const last = readIndexRow(await file.read((rows - 1) * INDEX_ROW_BYTES, INDEX_ROW_BYTES), 0, crc32);
+    const last = readIndexRow(await file.read((rows - 1) * INDEX_ROW_BYTES, INDEX_ROW_BYTES), 0);
     return { rows, end: last?.isSparse ? last : undefined };
   });
 }

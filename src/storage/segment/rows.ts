@@ -25,6 +25,7 @@
  */
 
 import { readUint32, readUint64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
+import { IEEE } from '../../base/crc32.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../raft/core/entry.ts';
 import { BATCH_CRC_START, BATCH_HEADER_BYTES, storedCrc } from '../../record/batch.ts';
 import { newerFormat } from '../newer-format.ts';
@@ -32,6 +33,8 @@ import { batchMaxTimestampAt, maxTimestampOf } from '../payload.ts';
 import type { Crc32 } from '../wal/frame.ts';
 
 export const INDEX_ROW_BYTES = 72;
+/** The bytes that rowChecksum covers. */
+const CHECKED_BYTES = 68;
 const FORMER_ROW_VERSION = 2;
 const FORMER_SPARSE_ROW_VERSION = 3;
 const ROW_VERSION = 4;
@@ -78,10 +81,10 @@ interface RowPosition {
 }
 
 /** Returns the row's maxTimestamp. */
-export function putIndexRow(bytes: Uint8Array, at: number, entry: Entry, { position, timestampBefore }: RowPosition, crc32: Crc32): number {
+export function putIndexRow(bytes: Uint8Array, at: number, entry: Entry, { position, timestampBefore }: RowPosition): number {
   bytes.set(entry.header, at);
   const maxTimestamp = Math.max(timestampBefore, maxTimestampOf(entry));
-  putRest(bytes, at, { version: ROW_VERSION, file: payloadFileOf(entry), position, maxTimestamp, payload: entry.payload }, crc32);
+  putRest(bytes, at, { version: ROW_VERSION, file: payloadFileOf(entry), position, maxTimestamp, payload: entry.payload });
   return maxTimestamp;
 }
 
@@ -94,15 +97,14 @@ export function putSparseRow(
   was: IndexRow,
   payload: Uint8Array,
   { position, timestampBefore }: RowPosition,
-  crc32: Crc32,
 ): number {
   bytes.set(was.header, at);
   writeInt32(bytes, at + 4, payload.length);
   writeInt32(bytes, at + 32, payload.length === 0 ? 0 : storedCrc(payload));
-  writeInt32(bytes, at, crc32(bytes.subarray(at + 4, at + ENTRY_HEADER_BYTES)));
+  writeInt32(bytes, at, IEEE.of(bytes, at + 4, at + ENTRY_HEADER_BYTES, 0));
   const file = payload.length === 0 ? PayloadFile.gone : PayloadFile.log;
   const maxTimestamp = payload.length === 0 ? timestampBefore : Math.max(timestampBefore, batchMaxTimestampAt(payload, 0));
-  putRest(bytes, at, { version: SPARSE_ROW_VERSION, file, position, maxTimestamp, payload }, crc32);
+  putRest(bytes, at, { version: SPARSE_ROW_VERSION, file, position, maxTimestamp, payload });
   return maxTimestamp;
 }
 
@@ -115,48 +117,151 @@ interface RowRest {
 }
 
 /** Writes the fields after the entry's header. */
-function putRest(bytes: Uint8Array, at: number, { version, file, position, maxTimestamp, payload }: RowRest, crc32: Crc32): void {
+function putRest(bytes: Uint8Array, at: number, { version, file, position, maxTimestamp, payload }: RowRest): void {
   if (maxTimestamp < 0) bytes.fill(0xff, at + 48, at + 56);
   else writeInt64(bytes, at + 48, maxTimestamp);
   writeInt32(bytes, at + 56, (version << 16) | file);
   writeInt32(bytes, at + 60, position);
-  writeInt32(bytes, at + 64, headChecksumOf(payload, BATCH_HEADER_BYTES, crc32));
-  writeInt32(bytes, at + 68, crc32(bytes.subarray(at, at + 68)));
+  writeInt32(bytes, at + 64, headChecksumOf(payload, 0, Math.min(BATCH_HEADER_BYTES, payload.length)));
+  writeInt32(bytes, at + CHECKED_BYTES, IEEE.of(bytes, at, at + CHECKED_BYTES, 0));
 }
 
 /** Returns the row at `at`, or undefined if it is damaged. @throws DATA_DIRECTORY if a newer release wrote it. */
-export function readIndexRow(bytes: Uint8Array, at: number, crc32: Crc32): IndexRow | undefined {
-  if (at + INDEX_ROW_BYTES > bytes.length || readUint32(bytes, at + 68) !== crc32(bytes.subarray(at, at + 68))) return undefined;
-  const version = readUint32(bytes, at + 56) >>> 16;
-  if (version > NEWEST_VERSION) throw newerFormat('A row of a segment', version, NEWEST_VERSION);
-  return {
-    index: readUint64(bytes, at + 8),
-    term: readUint32(bytes, at + 16),
-    kind: bytes[at + 20] as EntryKind,
-    nextOffset: readUint64(bytes, at + 24),
-    recordCount: readUint32(bytes, at + 36),
-    length: readUint32(bytes, at + 4),
-    payloadChecksum: readUint32(bytes, at + 32),
-    chainHigh: readUint32(bytes, at + 40),
-    chainLow: readUint32(bytes, at + 44),
-    maxTimestamp: readUint32(bytes, at + 48) === NO_TIMESTAMP ? -1 : readUint64(bytes, at + 48),
-    isRunning: version >= FORMER_ROW_VERSION,
-    isSparse: version === SPARSE_ROW_VERSION || version === FORMER_SPARSE_ROW_VERSION,
-    file: readUint32(bytes, at + 56) & 0xffff,
-    position: readUint32(bytes, at + 60),
-    headChecksum: readUint32(bytes, at + 64),
-    headBytes: version >= ROW_VERSION ? BATCH_HEADER_BYTES : BATCH_CRC_START,
-    header: bytes.subarray(at, at + ENTRY_HEADER_BYTES),
-  };
+export function readIndexRow(bytes: Uint8Array, at: number): IndexRow | undefined {
+  if (at + INDEX_ROW_BYTES > bytes.length || !isRowIntact(bytes, at)) return undefined;
+  return new RowCursor(bytes, at).decode();
 }
 
-/** Whether the start of a payload matches the row's headChecksum. `payload` must be complete, or hold at least a batch header. */
-export function isHeadOf({ headChecksum, headBytes }: IndexRow, payload: Uint8Array, crc32: Crc32): boolean {
-  return headChecksumOf(payload, headBytes, crc32) === headChecksum;
+function isRowIntact(bytes: Uint8Array, at: number): boolean {
+  return readUint32(bytes, at + CHECKED_BYTES) === IEEE.of(bytes, at, at + CHECKED_BYTES, 0);
 }
 
-function headChecksumOf(payload: Uint8Array, headBytes: number, crc32: Crc32): number {
-  return crc32(payload.subarray(0, headBytes)) >>> 0;
+/** Returns the rows before the first damaged one. The rows' checksums add up to that of the whole, so one pass checks them all. */
+export function intactRows(bytes: Uint8Array, crc32: Crc32): Uint8Array {
+  const whole = bytes.subarray(0, bytes.length - (bytes.length % INDEX_ROW_BYTES));
+  let expected = 0;
+  for (let at = CHECKED_BYTES; at < whole.length; at += INDEX_ROW_BYTES)
+    expected = IEEE.of(whole, at, at + 4, IEEE.combine(expected, readUint32(whole, at), CHECKED_BYTES));
+  if (crc32(whole) >>> 0 === expected) return whole;
+  let end = 0;
+  while (isRowIntact(whole, end)) end += INDEX_ROW_BYTES;
+  return whole.subarray(0, end);
+}
+
+/** Reads the fields of intact rows where they are stored, because a fetch of small batches passes thousands of rows. */
+export class RowCursor {
+  readonly #bytes: Uint8Array;
+  /** The position of the current row. */
+  at: number;
+
+  constructor(bytes: Uint8Array, at = 0) {
+    this.#bytes = bytes;
+    this.at = at;
+  }
+
+  get isAtRow(): boolean {
+    return this.at < this.#bytes.length;
+  }
+
+  next(): void {
+    this.at += INDEX_ROW_BYTES;
+  }
+
+  get index(): number {
+    return readUint64(this.#bytes, this.at + 8);
+  }
+
+  get nextOffset(): number {
+    return readUint64(this.#bytes, this.at + 24);
+  }
+
+  get recordCount(): number {
+    return readUint32(this.#bytes, this.at + 36);
+  }
+
+  get length(): number {
+    return readUint32(this.#bytes, this.at + 4);
+  }
+
+  get isSparse(): boolean {
+    const version = this.#version;
+    return version === SPARSE_ROW_VERSION || version === FORMER_SPARSE_ROW_VERSION;
+  }
+
+  get file(): number {
+    return readUint32(this.#bytes, this.at + 56) & 0xffff;
+  }
+
+  get position(): number {
+    return readUint32(this.#bytes, this.at + 60);
+  }
+
+  get headChecksum(): number {
+    return readUint32(this.#bytes, this.at + 64);
+  }
+
+  get headBytes(): number {
+    return this.#version >= ROW_VERSION ? BATCH_HEADER_BYTES : BATCH_CRC_START;
+  }
+
+  /** @throws DATA_DIRECTORY if a newer release wrote the row. */
+  get #version(): number {
+    const version = readUint32(this.#bytes, this.at + 56) >>> 16;
+    if (version > NEWEST_VERSION) throw newerFormat('A row of a segment', version, NEWEST_VERSION);
+    return version;
+  }
+
+  /** Returns all fields of the current row. */
+  decode(): IndexRow {
+    const [bytes, at, version] = [this.#bytes, this.at, this.#version];
+    return {
+      index: this.index,
+      term: readUint32(bytes, at + 16),
+      kind: bytes[at + 20] as EntryKind,
+      nextOffset: this.nextOffset,
+      recordCount: this.recordCount,
+      length: this.length,
+      payloadChecksum: readUint32(bytes, at + 32),
+      chainHigh: readUint32(bytes, at + 40),
+      chainLow: readUint32(bytes, at + 44),
+      maxTimestamp: readUint32(bytes, at + 48) === NO_TIMESTAMP ? -1 : readUint64(bytes, at + 48),
+      isRunning: version >= FORMER_ROW_VERSION,
+      isSparse: this.isSparse,
+      file: this.file,
+      position: this.position,
+      headChecksum: this.headChecksum,
+      headBytes: this.headBytes,
+      header: bytes.subarray(at, at + ENTRY_HEADER_BYTES),
+    };
+  }
+}
+
+/** Returns all fields of these intact rows. */
+export function decodeRows(bytes: Uint8Array): IndexRow[] {
+  const rows: IndexRow[] = [];
+  for (const row = new RowCursor(bytes); row.isAtRow; row.next()) rows.push(row.decode());
+  return rows;
+}
+
+export function isInLog({ file }: IndexRow | RowCursor): boolean {
+  return file === PayloadFile.log;
+}
+
+/** Returns the position in `.log` after the last payload of these intact rows, or undefined if they have none there. */
+export function endOfBatches(bytes: Uint8Array): number | undefined {
+  for (const row = new RowCursor(bytes, bytes.length - INDEX_ROW_BYTES); row.at >= 0; row.at -= INDEX_ROW_BYTES)
+    if (isInLog(row)) return row.position + row.length;
+  return undefined;
+}
+
+/** Whether the payload at `at` begins with the bytes of the row's headChecksum. It must be complete, or hold at least a batch header. */
+export function isHeadOf(row: IndexRow | RowCursor, bytes: Uint8Array, at = 0): boolean {
+  const length = Math.min(row.headBytes, row.length, bytes.length - at);
+  return headChecksumOf(bytes, at, length) === row.headChecksum;
+}
+
+function headChecksumOf(bytes: Uint8Array, at: number, length: number): number {
+  return IEEE.of(bytes, at, at + length, 0);
 }
 
 /** Builds the entry from its row and its payload. */

@@ -23,14 +23,18 @@ import { isOfRow, type StoredBatches } from './batches.ts';
 import { EXTENSIONS, SegmentFiles, type SegmentName } from './files.ts';
 import {
   BLOCK_ROWS,
+  decodeRows,
+  endOfBatches,
   entryOfRow,
   INDEX_ROW_BYTES,
   type IndexRow,
+  intactRows,
   isHeadOf,
+  isInLog,
   PayloadFile,
   payloadFileOf,
   putIndexRow,
-  readIndexRow,
+  RowCursor,
   SparseIndex,
 } from './rows.ts';
 
@@ -38,6 +42,8 @@ import {
 const SCAN_ROWS = 8192;
 /** The maximum number of rows for one readEntries call. */
 const READ_ROWS = 4096;
+/** A fetch reads this many rows more than it expects to need, because a further read costs as much as checking hundreds. */
+const SPARE_ROWS = 32;
 /** Nearby headers are fetched in one read, as long as reading the gap between them costs less than a separate read. */
 const MAX_GAP_BYTES = 16 << 10;
 const MAX_HEADERS_BYTES = 1 << 20;
@@ -122,7 +128,7 @@ export class Segment {
       assertNotFreed(entry.payload);
       const inLog = payloadFileOf(entry) === PayloadFile.log;
       const position = inLog ? logEnd : controlEnd;
-      timestampBefore = putIndexRow(rows, i * INDEX_ROW_BYTES, entry, { position, timestampBefore }, this.#checksums.crc32);
+      timestampBefore = putIndexRow(rows, i * INDEX_ROW_BYTES, entry, { position, timestampBefore });
       if (inLog) logEnd += entry.payload.length;
       else controlEnd += entry.payload.length;
       if (entry.payload.length > 0) (inLog ? logPayloads : controlPayloads).push(entry.payload);
@@ -224,36 +230,37 @@ export class Segment {
   ): Promise<StoredBatches | undefined> {
     const block = (await this.#loaded()).blockOfOffset(offset);
     if (block === undefined) return undefined;
-    const rows = (await this.#block(block)).filter((row) => isInLog(row) && row.nextOffset > offset);
-    const row = rows[0];
+    const inBlock = await this.#storedRows(block * BLOCK_ROWS, BLOCK_ROWS);
+    const row = new RowCursor(inBlock);
+    while (row.isAtRow && !(isInLog(row) && row.nextOffset > offset)) row.next();
     // Only the last entry of a cleaned segment remains, and its records are gone.
-    if (row === undefined) return undefined;
+    if (!row.isAtRow) return undefined;
     const end = await this.#logEnd();
     const wanted = Math.min(Math.max(bytes, row.length), end - row.position);
     const stored = await this.#files.read('log', row.position, wanted, allocate(wanted));
-    return { bytes: stored, rows: await this.#rowsUntil(row.position + wanted, rows, (block + 1) * BLOCK_ROWS) };
+    const place = block * BLOCK_ROWS + row.at / INDEX_ROW_BYTES;
+    return { bytes: stored, rows: await this.#rowsUntil(row.position + wanted, inBlock.subarray(row.at), place) };
   }
 
   /**
-   * Extends `rows` until it covers all batches that begin before `position`, and possibly a few more. Stops at a damaged row. `at` is the
-   * number of the next row to read.
+   * Returns `first` and the rows after it, until they cover all batches that begin before `position`, and possibly a few more. Stops at a
+   * damaged row. `first` begins with the row of a batch, whose number is `place`.
    */
-  async #rowsUntil(position: number, rows: IndexRow[], at: number): Promise<readonly IndexRow[]> {
-    const start = must(rows[0], 'rows are at hand').position;
-    const first = rows.length;
-    for (let next = at; next < this.#rowCount; ) {
-      const last = must(rows.at(-1), 'rows are at hand');
-      const end = last.position + last.length;
-      if (end >= position) break;
+  async #rowsUntil(position: number, first: Uint8Array, place: number): Promise<Uint8Array[]> {
+    const runs = [first];
+    const start = new RowCursor(first).position;
+    let end = must(endOfBatches(first), 'the first row is that of a batch');
+    for (let next = place + first.length / INDEX_ROW_BYTES; end < position && next < this.#rowCount; ) {
       // The rows of a queue's entries lie between those of the batches, and may be most of them.
-      const likely = Math.ceil(((position - end) * (next - at + first)) / (end - start));
-      const wanted = Math.min(READ_ROWS, likely, this.#rowCount - next);
+      const likely = Math.ceil(((position - end) * (next - place)) / (end - start));
+      const wanted = Math.min(READ_ROWS, likely + SPARE_ROWS, this.#rowCount - next);
       const found = await this.#intactRows(next, wanted);
-      rows.push(...found.filter(isInLog));
-      if (found.length < wanted) break;
+      runs.push(found);
+      if (found.length < wanted * INDEX_ROW_BYTES) break;
+      end = endOfBatches(found) ?? end;
       next += wanted;
     }
-    return rows;
+    return runs;
   }
 
   /**
@@ -280,7 +287,7 @@ export class Segment {
       // A row's checksum covers only the header, so the rest of a marker is checked against the batch's own checksum.
       const isWhole = header.length < MARKER_BYTES || this.#checksums.crc32c(header.subarray(BATCH_CRC_START)) === storedCrc(header);
       if (!isWhole) throw this.#corrupt(`entry ${row.index}`);
-      if (!isOfRow(row, header, 0, this.#checksums.crc32)) throw this.#corrupt(`entry ${row.index}`);
+      if (!isOfRow(row, header, 0)) throw this.#corrupt(`entry ${row.index}`);
       if (!visit(header, row.nextOffset)) return false;
     }
     return true;
@@ -298,7 +305,7 @@ export class Segment {
   /** Like {@link readEntries}, but starts at a row number. */
   async readRows(place: number, maxBytes: number): Promise<Entry[]> {
     const wanted = Math.min(READ_ROWS, this.#rowCount - place);
-    const rows = await this.#intactRows(place, wanted);
+    const rows = decodeRows(await this.#intactRows(place, wanted));
     if (rows.length === 0 && wanted > 0) throw this.#corruptRow(place);
     const taken: IndexRow[] = [];
     let bytes = 0;
@@ -361,7 +368,7 @@ export class Segment {
   async batchForTime(timestampMs: number): Promise<{ readonly baseOffset: number; readonly nextOffset: number } | undefined> {
     const block = (await this.#loaded()).blockOfTime(timestampMs);
     if (block === undefined) return undefined;
-    const row = (await this.#block(block)).find((candidate) => candidate.maxTimestamp >= timestampMs);
+    const row = (await this.#rows(block * BLOCK_ROWS, BLOCK_ROWS)).find((candidate) => candidate.maxTimestamp >= timestampMs);
     return row && { baseOffset: row.nextOffset - row.recordCount, nextOffset: row.nextOffset };
   }
 
@@ -441,49 +448,46 @@ export class Segment {
     return this.logBytes;
   }
 
-  #block(block: number): Promise<IndexRow[]> {
-    return this.#rows(block * BLOCK_ROWS, BLOCK_ROWS);
+  async #rows(from: number, count: number): Promise<IndexRow[]> {
+    return decodeRows(await this.#storedRows(from, count));
   }
 
-  async #rows(from: number, count: number): Promise<IndexRow[]> {
+  /** Reads `count` rows, or all that follow if they are fewer. Fails if one is damaged. */
+  async #storedRows(from: number, count: number): Promise<Uint8Array> {
     const wanted = Math.min(count, this.#rowCount - from);
     const rows = await this.#intactRows(from, wanted);
-    if (rows.length < wanted) throw this.#corruptRow(from + rows.length);
+    const found = rows.length / INDEX_ROW_BYTES;
+    if (found < wanted) throw this.#corruptRow(from + found);
     return rows;
   }
 
-  /** Reads rows up to the first damaged one. */
-  async #intactRows(from: number, count: number): Promise<IndexRow[]> {
-    const bytes = await this.#files.read('entries', from * INDEX_ROW_BYTES, count * INDEX_ROW_BYTES);
-    const rows: IndexRow[] = [];
-    for (let i = 0; i < count; i++) {
-      const row = readIndexRow(bytes, i * INDEX_ROW_BYTES, this.#checksums.crc32);
-      if (row === undefined || !this.#isInPlace(row, from + i, rows.at(-1))) break;
-      rows.push(row);
-    }
-    return rows;
+  /** Reads rows up to the first that is damaged or misplaced. `indexBefore` is that of the row before them, if it is known. */
+  async #intactRows(from: number, count: number, indexBefore = 0): Promise<Uint8Array> {
+    const rows = intactRows(await this.#files.read('entries', from * INDEX_ROW_BYTES, count * INDEX_ROW_BYTES), this.#checksums.crc32);
+    const row = new RowCursor(rows);
+    for (let [place, before] = [from, indexBefore]; row.isAtRow && this.#isInPlace(row, place++, before); row.next()) before = row.index;
+    return rows.subarray(0, row.at);
   }
 
   /** Visits rows until one is damaged or `visit` returns false. Returns the number of rows visited. */
   async #scan(from: number, to: number, visit: (row: IndexRow) => Promise<boolean>): Promise<number> {
-    let before: IndexRow | undefined;
-    for (let at = from; at < to; at += SCAN_ROWS) {
-      const wanted = Math.min(SCAN_ROWS, to - at);
-      const bytes = await this.#files.read('entries', at * INDEX_ROW_BYTES, wanted * INDEX_ROW_BYTES);
-      for (let i = 0; i < wanted; i++) {
-        const row = readIndexRow(bytes, i * INDEX_ROW_BYTES, this.#checksums.crc32);
-        if (row === undefined || !this.#isInPlace(row, at + i, before) || !(await visit(row))) return at + i - from;
-        before = row;
+    let [place, before] = [from, 0];
+    while (place < to) {
+      const end = Math.min(place + SCAN_ROWS, to);
+      for (const row = new RowCursor(await this.#intactRows(place, end - place, before)); row.isAtRow; row.next(), place++) {
+        if (!(await visit(row.decode()))) return place - from;
+        before = row.index;
       }
+      if (place < end) return place - from;
     }
     return to - from;
   }
 
   /** Entry i of a segment must be in row i. In a cleaned segment, each row must have a higher index than the previous one. */
-  #isInPlace(row: IndexRow, place: number, before: IndexRow | undefined): boolean {
-    if (row.isSparse !== this.cleaned) return false;
-    if (!this.cleaned) return row.index === this.base.index + place;
-    return row.index >= this.base.index && row.index > (before?.index ?? 0) && row.index <= this.lastIndex;
+  #isInPlace({ isSparse, index }: RowCursor, place: number, indexBefore: number): boolean {
+    if (isSparse !== this.cleaned) return false;
+    if (!this.cleaned) return index === this.base.index + place;
+    return index >= this.base.index && index > indexBefore && index <= this.lastIndex;
   }
 
   async #span(rows: readonly IndexRow[], file: PayloadFile): Promise<{ start: number; bytes: Uint8Array }> {
@@ -505,7 +509,7 @@ export class Segment {
 
   #intact(entry: Entry, row: IndexRow): boolean {
     const { payload } = entry;
-    return payload.length === row.length && isHeadOf(row, payload, this.#checksums.crc32) && payloadIntact(entry, this.#checksums);
+    return payload.length === row.length && isHeadOf(row, payload) && payloadIntact(entry, this.#checksums);
   }
 
   async #payloadReadable(row: IndexRow): Promise<boolean> {
@@ -524,10 +528,6 @@ export class Segment {
       `${this.#files.pathOf('entries')}: ${what} is damaged. Read it from another replica, and check this disk.`,
     );
   }
-}
-
-function isInLog({ file }: IndexRow): boolean {
-  return file === PayloadFile.log;
 }
 
 /** Groups the rows into runs whose headers are fetched in one read. */

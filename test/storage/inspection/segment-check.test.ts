@@ -41,10 +41,10 @@ async function damages(base: typeof first, following: typeof next | undefined, s
 /** Rewrites an entry's row with a valid checksum, but with another position, previous timestamp or entry. */
 async function rewriteRow(index: number, change: { position?: number; timestampBefore?: number; entry?: Entry }): Promise<void> {
   const at = (index - 1) * 72;
-  const was = readIndexRow(disk.bytes(`${name}.entries`), at, checksums.crc32) as IndexRow;
+  const was = readIndexRow(disk.bytes(`${name}.entries`), at) as IndexRow;
   const { position = was.position, timestampBefore = was.maxTimestamp, entry = all[index - 1] as Entry } = change;
   const row = new Uint8Array(72);
-  putIndexRow(row, 0, entry, { position, timestampBefore }, checksums.crc32);
+  putIndexRow(row, 0, entry, { position, timestampBefore });
   await put('entries', at, row);
 }
 
@@ -155,7 +155,7 @@ describe('a cleaned segment', () => {
 
   it('does not report its gaps as damage', async () => {
     expect([await damages(base, next), await damages(base, undefined)]).toEqual([[], []]);
-    const listed = await listSegments({ disk, directory: 'log', crc32: checksums.crc32 });
+    const listed = await listSegments({ disk, directory: 'log' });
     expect(listed).toEqual([{ base, entries: 3, lastIndex: 10, bytes: 200 + 3 * 72 }]);
   });
 

@@ -13,8 +13,8 @@ const at = (index: number) => log[index - 1] as Entry;
 
 function rowOf(entry: Entry): IndexRow {
   const bytes = new Uint8Array(72);
-  putIndexRow(bytes, 0, entry, { position: 0, timestampBefore: -1 }, checksums.crc32);
-  return readIndexRow(bytes, 0, checksums.crc32) as IndexRow;
+  putIndexRow(bytes, 0, entry, { position: 0, timestampBefore: -1 });
+  return readIndexRow(bytes, 0) as IndexRow;
 }
 
 const nothing: EntryEvidence = { rows: new Map(), previous: undefined, following: undefined, next: undefined, end: at(9) };

@@ -99,12 +99,12 @@ describe('rows of an earlier release', () => {
     [4, 2, last(examples).payload, 61],
     [5, 0, left, 61],
   ])('version %i is checked as it was written', (version, place, payload, covered) => {
-    const row = readIndexRow(readGolden(`segment-index-v${version}`), place * ROW, crc32) as IndexRow;
-    expect(isHeadOf(row, payload, crc32)).toBe(true);
+    const row = readIndexRow(readGolden(`segment-index-v${version}`), place * ROW) as IndexRow;
+    expect(isHeadOf(row, payload)).toBe(true);
     const noticed = HEADER.filter((byte) => {
       const rotten = payload.slice();
       rotten[byte] = (rotten[byte] ?? 0) ^ 1;
-      return !isHeadOf(row, rotten, crc32);
+      return !isHeadOf(row, rotten);
     });
     expect(noticed).toEqual(HEADER.slice(0, covered));
   });

@@ -3,16 +3,14 @@ import { findSegments } from '../../../src/storage/segment/directory.ts';
 import { segmentName } from '../../../src/storage/segment/files.ts';
 import { INDEX_ROW_BYTES, type IndexRow, putIndexRow, putSparseRow, readIndexRow } from '../../../src/storage/segment/rows.ts';
 import { SimDisk } from '../../../src/testing/world/disk.ts';
-import { chainOf, checksums, last, seeded, TestEnvironment } from '../fixture.ts';
-
-const { crc32 } = checksums;
+import { chainOf, last, seeded, TestEnvironment } from '../fixture.ts';
 
 /** The rows of a cleaned segment that ends at `index` and has no data left. */
 function endingAt(index: number): Uint8Array {
   const bytes = new Uint8Array(INDEX_ROW_BYTES);
-  putIndexRow(bytes, 0, last(chainOf(index)), { position: 0, timestampBefore: -1 }, crc32);
-  const row = readIndexRow(bytes.slice(), 0, crc32) as IndexRow;
-  putSparseRow(bytes, 0, row, new Uint8Array(0), { position: 0, timestampBefore: -1 }, crc32);
+  putIndexRow(bytes, 0, last(chainOf(index)), { position: 0, timestampBefore: -1 });
+  const row = readIndexRow(bytes.slice(), 0) as IndexRow;
+  putSparseRow(bytes, 0, row, new Uint8Array(0), { position: 0, timestampBefore: -1 });
   return bytes;
 }
 
@@ -43,7 +41,7 @@ it('listing a directory picks the newest generation that has rows, and ignores t
     await file.write(0, [bytes]);
     await file.close();
   }
-  const found = await findSegments(disk, 'log', crc32, await disk.list('log'));
+  const found = await findSegments(disk, 'log', await disk.list('log'));
   expect(found.segments.map((segment) => [segment.name.index, segment.name.generation, segment.cleaned?.end?.index])).toEqual([
     [1, 2, 20],
     [21, 0, undefined],

@@ -3,6 +3,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import type { StoredBatches } from '../../../src/storage/segment/batches.ts';
+import { decodeRows, isInLog } from '../../../src/storage/segment/rows.ts';
 import { Segment } from '../../../src/storage/segment/segment.ts';
 import { SimDisk } from '../../../src/testing/world/disk.ts';
 import { bytesOf, chainOf, checksums, last, nextEntry, seeded, TestEnvironment } from '../fixture.ts';
@@ -17,6 +19,7 @@ for (let i = 0; i < 200; i++) {
   else if (i % 9 === 7) all.push(nextEntry(after, { kind: EntryKind.checkpoint, payload: new Uint8Array(i) }));
   else all.push(nextEntry(after, { bytes: 70 + (i % 5) * 30, records: 1 + (i % 3), timestamp: 1_000 + ((i * 37) % 210) }));
 }
+const batchRows = (read: StoredBatches | undefined) => (read?.rows ?? []).flatMap(decodeRows).filter(isInLog);
 const batches = all.filter(({ recordCount }) => recordCount > 0);
 const stored = concat(batches.map(({ payload }) => payload));
 const end = last(all).nextOffset;
@@ -73,7 +76,11 @@ describe.each([
         expect(Buffer.compare(read?.bytes ?? room, due), `${bytes} bytes from ${offset}`).toBe(0);
         expect(read?.bytes.buffer).toBe(room.buffer);
         const begun = batches.filter((entry) => placeOf(entry) >= from && placeOf(entry) < from + due.length);
-        expect(read?.rows.slice(0, begun.length).map(({ index }) => index)).toEqual(begun.map(({ index }) => index));
+        expect(
+          batchRows(read)
+            .slice(0, begun.length)
+            .map(({ index }) => index),
+        ).toEqual(begun.map(({ index }) => index));
       }
     }
     expect(await segment.readBatches(end, 1, NO_ROOM)).toBeUndefined();
@@ -315,7 +322,7 @@ it('a segment may have more rows than are read at once', async () => {
   const offsets: number[] = [];
   expect(await again.visitHeaders(0, 83, (_header, nextOffset) => offsets.push(nextOffset) > 0)).toBe(true);
   expect(offsets).toEqual(Array.from({ length: 83 }, (_, i) => i + 1));
-  expect((await again.readBatches(0, 1e6, NO_ROOM))?.rows).toHaveLength(83);
+  expect(batchRows(await again.readBatches(0, 1e6, NO_ROOM))).toHaveLength(83);
   expect(await again.readEntries(1, 1e9)).toHaveLength(4_096);
   let length = 0;
   for await (const { bytes } of again.batches(1e6)) length += bytes.length;
