@@ -1,5 +1,14 @@
 /** Verifies record batches as they are stored in a segment, back to back. */
-import { BATCH_CRC_START, BATCH_HEADER_BYTES, batchSize, storedCrc } from '../../record/batch.ts';
+import { fromWords } from '../../base/big-endian.ts';
+import {
+  BATCH_CRC_START,
+  BATCH_HEADER_BYTES,
+  BATCH_MAGIC,
+  BATCH_OVERHEAD_BYTES,
+  BatchField,
+  batchSize,
+  storedCrc,
+} from '../../record/batch.ts';
 import { CASTAGNOLI } from '../../record/crc32c.ts';
 import type { Crc32c } from '../../record/types.ts';
 import { batchBaseOffsetAt, batchIntactAt, batchLengthAt, batchNextOffsetAt } from '../payload.ts';
@@ -40,6 +49,7 @@ export function wholeBatches(stored: StoredBatches, fromOffset: number, untilOff
 
 /** Like {@link wholeBatches}, but checks only that each header matches its row. */
 function intactHeaders({ bytes, rows }: StoredBatches, fromOffset: number, untilOffset: number): Prefix {
+  const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   let at = 0;
   let nextOffset = fromOffset;
   for (const run of rows) {
@@ -47,13 +57,28 @@ function intactHeaders({ bytes, rows }: StoredBatches, fromOffset: number, until
       if (!isInLog(row)) continue;
       // The read took all of the first batch, so that one is cut short only if the file is.
       if (at + row.length > bytes.length) return { bytes: at, nextOffset, damaged: at === 0 };
-      if (!isOfRow(row, bytes, at)) return { bytes: at, nextOffset, damaged: true };
+      if (!isStampedAs(row, words, at) && !isOfRow(row, bytes, at)) return { bytes: at, nextOffset, damaged: true };
       if (row.nextOffset > untilOffset) return { bytes: at, nextOffset, damaged: false };
       at += row.length;
       nextOffset = row.nextOffset;
     }
   }
   return { bytes: at, nextOffset, damaged: false };
+}
+
+/**
+ * Whether the row repeats the 21 bytes that a batch's own checksum leaves out. They include that checksum, which the caller verifies, so
+ * this proves all that {@link isOfRow} does, in a quarter of its time.
+ */
+function isStampedAs(row: RowCursor, words: DataView, at: number): boolean {
+  return (
+    row.length >= BATCH_HEADER_BYTES &&
+    fromWords(words.getUint32(at), words.getUint32(at + 4)) === row.nextOffset - row.recordCount &&
+    words.getUint32(at + BatchField.batchLength) === row.length - BATCH_OVERHEAD_BYTES &&
+    words.getUint32(at + BatchField.leaderEpoch) === row.term &&
+    words.getUint8(at + BatchField.magic) === BATCH_MAGIC &&
+    words.getUint32(at + BatchField.crc) === row.payloadChecksum
+  );
 }
 
 /** Returns the CRC32C that these complete batches have if each matches its own. */

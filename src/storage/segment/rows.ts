@@ -24,7 +24,7 @@
  * version and continue with a later one.
  */
 
-import { readUint32, readUint64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
+import { fromWords, readUint32, writeInt32, writeInt64 } from '../../base/big-endian.ts';
 import { IEEE } from '../../base/crc32.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../raft/core/entry.ts';
 import { BATCH_CRC_START, BATCH_HEADER_BYTES, storedCrc } from '../../record/batch.ts';
@@ -151,11 +151,13 @@ export function intactRows(bytes: Uint8Array, crc32: Crc32): Uint8Array {
 /** Reads the fields of intact rows where they are stored, because a fetch of small batches passes thousands of rows. */
 export class RowCursor {
   readonly #bytes: Uint8Array;
+  readonly #words: DataView;
   /** The position of the current row. */
   at: number;
 
   constructor(bytes: Uint8Array, at = 0) {
     this.#bytes = bytes;
+    this.#words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     this.at = at;
   }
 
@@ -168,19 +170,27 @@ export class RowCursor {
   }
 
   get index(): number {
-    return readUint64(this.#bytes, this.at + 8);
+    return this.#u64(8);
+  }
+
+  get term(): number {
+    return this.#u32(16);
   }
 
   get nextOffset(): number {
-    return readUint64(this.#bytes, this.at + 24);
+    return this.#u64(24);
   }
 
   get recordCount(): number {
-    return readUint32(this.#bytes, this.at + 36);
+    return this.#u32(36);
   }
 
   get length(): number {
-    return readUint32(this.#bytes, this.at + 4);
+    return this.#u32(4);
+  }
+
+  get payloadChecksum(): number {
+    return this.#u32(32);
   }
 
   get isSparse(): boolean {
@@ -189,15 +199,15 @@ export class RowCursor {
   }
 
   get file(): number {
-    return readUint32(this.#bytes, this.at + 56) & 0xffff;
+    return this.#u32(56) & 0xffff;
   }
 
   get position(): number {
-    return readUint32(this.#bytes, this.at + 60);
+    return this.#u32(60);
   }
 
   get headChecksum(): number {
-    return readUint32(this.#bytes, this.at + 64);
+    return this.#u32(64);
   }
 
   get headBytes(): number {
@@ -206,9 +216,17 @@ export class RowCursor {
 
   /** @throws DATA_DIRECTORY if a newer release wrote the row. */
   get #version(): number {
-    const version = readUint32(this.#bytes, this.at + 56) >>> 16;
+    const version = this.#u32(56) >>> 16;
     if (version > NEWEST_VERSION) throw newerFormat('A row of a segment', version, NEWEST_VERSION);
     return version;
+  }
+
+  #u32(field: number): number {
+    return this.#words.getUint32(this.at + field);
+  }
+
+  #u64(field: number): number {
+    return fromWords(this.#u32(field), this.#u32(field + 4));
   }
 
   /** Returns all fields of the current row. */
@@ -216,15 +234,15 @@ export class RowCursor {
     const [bytes, at, version] = [this.#bytes, this.at, this.#version];
     return {
       index: this.index,
-      term: readUint32(bytes, at + 16),
+      term: this.term,
       kind: bytes[at + 20] as EntryKind,
       nextOffset: this.nextOffset,
       recordCount: this.recordCount,
       length: this.length,
-      payloadChecksum: readUint32(bytes, at + 32),
-      chainHigh: readUint32(bytes, at + 40),
-      chainLow: readUint32(bytes, at + 44),
-      maxTimestamp: readUint32(bytes, at + 48) === NO_TIMESTAMP ? -1 : readUint64(bytes, at + 48),
+      payloadChecksum: this.payloadChecksum,
+      chainHigh: this.#u32(40),
+      chainLow: this.#u32(44),
+      maxTimestamp: this.#u32(48) === NO_TIMESTAMP ? -1 : this.#u64(48),
       isRunning: version >= FORMER_ROW_VERSION,
       isSparse: this.isSparse,
       file: this.file,

@@ -42,8 +42,6 @@ import {
 const SCAN_ROWS = 8192;
 /** The maximum number of rows for one readEntries call. */
 const READ_ROWS = 4096;
-/** A fetch reads this many rows more than it expects to need, because a further read costs as much as checking hundreds. */
-const SPARE_ROWS = 32;
 /** Nearby headers are fetched in one read, as long as reading the gap between them costs less than a separate read. */
 const MAX_GAP_BYTES = 16 << 10;
 const MAX_HEADERS_BYTES = 1 << 20;
@@ -230,16 +228,25 @@ export class Segment {
   ): Promise<StoredBatches | undefined> {
     const block = (await this.#loaded()).blockOfOffset(offset);
     if (block === undefined) return undefined;
-    const inBlock = await this.#storedRows(block * BLOCK_ROWS, BLOCK_ROWS);
-    const row = new RowCursor(inBlock);
+    const from = block * BLOCK_ROWS;
+    const count = this.#likelyRows(from, bytes, this.#rowCount / Math.max(1, this.logBytes));
+    const rows = await this.#intactRows(from, count);
+    const row = new RowCursor(rows);
     while (row.isAtRow && !(isInLog(row) && row.nextOffset > offset)) row.next();
-    // Only the last entry of a cleaned segment remains, and its records are gone.
-    if (!row.isAtRow) return undefined;
-    const end = await this.#logEnd();
-    const wanted = Math.min(Math.max(bytes, row.length), end - row.position);
+    if (!row.isAtRow) {
+      if (rows.length < count * INDEX_ROW_BYTES) throw this.#corruptRow(from + rows.length / INDEX_ROW_BYTES);
+      // Only the last entry of a cleaned segment remains, and its records are gone.
+      return undefined;
+    }
+    const wanted = Math.min(Math.max(bytes, row.length), this.logBytes - row.position);
     const stored = await this.#files.read('log', row.position, wanted, allocate(wanted));
-    const place = block * BLOCK_ROWS + row.at / INDEX_ROW_BYTES;
-    return { bytes: stored, rows: await this.#rowsUntil(row.position + wanted, inBlock.subarray(row.at), place) };
+    const place = from + row.at / INDEX_ROW_BYTES;
+    return { bytes: stored, rows: await this.#rowsUntil(row.position + wanted, rows.subarray(row.at), place) };
+  }
+
+  /** How many rows to read for that many bytes of batches. A block more is cheaper than another read. */
+  #likelyRows(from: number, bytes: number, rowsPerByte: number): number {
+    return Math.min(BLOCK_ROWS + Math.ceil(bytes * rowsPerByte), SCAN_ROWS, this.#rowCount - from);
   }
 
   /**
@@ -252,8 +259,7 @@ export class Segment {
     let end = must(endOfBatches(first), 'the first row is that of a batch');
     for (let next = place + first.length / INDEX_ROW_BYTES; end < position && next < this.#rowCount; ) {
       // The rows of a queue's entries lie between those of the batches, and may be most of them.
-      const likely = Math.ceil(((position - end) * (next - place)) / (end - start));
-      const wanted = Math.min(READ_ROWS, likely + SPARE_ROWS, this.#rowCount - next);
+      const wanted = this.#likelyRows(next, position - end, (next - place) / (end - start));
       const found = await this.#intactRows(next, wanted);
       runs.push(found);
       if (found.length < wanted * INDEX_ROW_BYTES) break;
@@ -443,21 +449,11 @@ export class Segment {
     return index;
   }
 
-  async #logEnd(): Promise<number> {
-    await this.#loaded();
-    return this.logBytes;
-  }
-
-  async #rows(from: number, count: number): Promise<IndexRow[]> {
-    return decodeRows(await this.#storedRows(from, count));
-  }
-
   /** Reads `count` rows, or all that follow if they are fewer. Fails if one is damaged. */
-  async #storedRows(from: number, count: number): Promise<Uint8Array> {
+  async #rows(from: number, count: number): Promise<IndexRow[]> {
     const wanted = Math.min(count, this.#rowCount - from);
-    const rows = await this.#intactRows(from, wanted);
-    const found = rows.length / INDEX_ROW_BYTES;
-    if (found < wanted) throw this.#corruptRow(from + found);
+    const rows = decodeRows(await this.#intactRows(from, wanted));
+    if (rows.length < wanted) throw this.#corruptRow(from + rows.length);
     return rows;
   }
 

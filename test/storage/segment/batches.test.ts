@@ -1,7 +1,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
+import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
 import { batchLengthAt, batchMaxTimestampAt, maxTimestampOf, payloadIntact } from '../../../src/storage/payload.ts';
 import { isOfRow, wholeBatches } from '../../../src/storage/segment/batches.ts';
 import { type IndexRow, putIndexRow, readIndexRow } from '../../../src/storage/segment/rows.ts';
@@ -81,6 +83,18 @@ describe('the batches in a segment', () => {
     swapped.set(stored.subarray(261, 300), 161);
     swapped.set(stored.subarray(161, 200), 261);
     expect(served(swapped)).toEqual([100, 5, 'damaged']);
+  });
+
+  it("are served by their row's checksum of the header if the entry has another checksum than the batch", () => {
+    const other = batches.map((entry) => rowOf(makeEntry({ ...entry, payloadChecksum: crc32(entry.payload), previous: LOG_ORIGIN })));
+    expect(served(stored, 20, other)).toEqual([400, 20, 'sound']);
+    expect(served(stored.with(115, 9), 20, other)).toEqual([100, 5, 'damaged']);
+  });
+
+  it('are not served if an intact batch of another log has their place', () => {
+    const foreign = stored.slice();
+    foreign.set(batchPayload(5, 5, 100, 77), 100);
+    expect(served(foreign)).toEqual([100, 5, 'damaged']);
   });
 
   it('take one call of the native checksum, however many they are', () => {
