@@ -75,12 +75,99 @@ scenario(
   'a job has a reason even if what its handler throws is no error with a message',
   async ({ client, send, worker, configure }) => {
     await configure({ 'share.retry.backoff.ms': '0' });
-    const thrown = [new AggregateError([new Error('connect ECONNREFUSED')]), new RangeError(), { message: 'No such row.' }, 'text'];
+    const refused = new AggregateError([new Error('connect ECONNREFUSED')]);
+    const circle = new Error('Its own cause.');
+    circle.cause = circle;
+    const reasons = new Map<unknown, string>([
+      [refused, 'connect ECONNREFUSED'],
+      [new RangeError(), 'RangeError'],
+      [{ message: 'No such row.' }, 'No such row.'],
+      ['text', 'text'],
+      [new TypeError('fetch failed', { cause: refused }), 'fetch failed: connect ECONNREFUSED'],
+      [new Error('No mail: timeout', { cause: new Error('timeout') }), 'No mail: timeout'],
+      [circle, 'Its own cause.'],
+      [{ status: 503 }, 'an object with status'],
+      [Object.assign(Object.create(null), { id: 1n }), 'an object with id'],
+      ['', "'' (a string)"],
+    ]);
+    const thrown = [...reasons.keys()];
     await send(...numbers(thrown.length));
     void worker().run(({ offset }) => Promise.reject(thrown[offset]));
     await delay(1_000);
     const letters = await client.admin.queues.deadLetters(name);
-    expect(letters.map(({ reason }) => reason)).toEqual(['connect ECONNREFUSED', 'RangeError', 'No such row.', 'text']);
+    expect(letters.map(({ reason }) => reason)).toEqual([...reasons.values()]);
+  },
+  ONE_BROKER,
+);
+
+scenario(
+  "an error that the application's logger cannot write is logged without it, and takes no place",
+  async ({ cluster, send, configure }) => {
+    await configure({ 'share.retry.backoff.ms': '0' });
+    await send('a');
+    const lines: string[] = [];
+    const warn = (_event: string, fields?: object) => void lines.push(JSON.stringify(fields));
+    const client = await cluster.client({ logger: { debug() {}, info() {}, warn, error: warn } });
+    const error = new Error('Request failed');
+    void workerOf(client).run(() => Promise.reject(Object.assign(error, { request: { error } })), { concurrency: 1 });
+    await delay(1_000);
+    expect(await client.admin.queues.deadLetters(name)).toMatchObject([{ deliveries: 5, reason: 'Request failed' }]);
+    expect(lines).toEqual(Array(5).fill(expect.stringContaining('Request failed')));
+  },
+  ONE_BROKER,
+);
+
+scenario(
+  'an error after the handler has ended its job is a warning',
+  async ({ cluster, send }) => {
+    const { client, warnings } = await watchedClient(cluster);
+    await send('a');
+    void workerOf(client).run((job) => job.ack().then(() => Promise.reject(new Error('No mail.'))));
+    await delay(1_000);
+    expect(warnings).toEqual(['The handler of jobs-0 at offset 0 threw after it had ended the record, which changes nothing: No mail.']);
+  },
+  ONE_BROKER,
+);
+
+scenario(
+  'a job is retried if the record of the wrong type is one that its handler sends',
+  async ({ client, send, worker }) => {
+    await send('a');
+    void worker().run(() => client.producer().send(jobs, { key: 'k', value: 7 as never }));
+    await delay(1_000);
+    expect(await client.admin.queues.describe(name)).toMatchObject({ delayed: 1, dead: 0 });
+  },
+  ONE_BROKER,
+);
+
+scenario(
+  'a job that throws its worker out of the loop dies in the end, and the others get their turn',
+  async ({ client, send, worker }) => {
+    await send('poison', 'next');
+    const live = async () => {
+      for await (const job of worker()) {
+        if (job.value === 'poison') throw new Error('The process ends.');
+        return job.ack().then(() => job.value);
+      }
+      return undefined;
+    };
+    for (let life = 0; life < 5; life++) await expect(live()).rejects.toThrow('The process ends.');
+    expect(await live()).toBe('next');
+    expect(await client.admin.queues.deadLetters(name)).toMatchObject([{ reason: 'The worker left its loop without ending the record.' }]);
+  },
+  ONE_BROKER,
+);
+
+scenario(
+  'a job keeps its delivery if the loop is left because the queue closes',
+  async ({ send, worker }) => {
+    await send('a');
+    const queue = worker();
+    for await (const _ of queue) {
+      void queue.close();
+      break;
+    }
+    expect(await worker().receive()).toMatchObject([{ attempt: 1 }]);
   },
   ONE_BROKER,
 );

@@ -1,11 +1,12 @@
 /** The calls of the handler of a queue's `run`. */
-import type { Timer } from '../../base/environment.ts';
+import type { LogFields, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { RecordTypeError } from '../topics/topic.ts';
 import type { HeldRecords } from './held-records.ts';
 import { Pace, SLICE_MS } from './pace.ts';
 import type { AnyQueueRecord } from './queue-record.ts';
+import { reasonOf } from './reason.ts';
 
 /** Nothing can stop a call that hangs, and it keeps its memory and its sockets. The limit is `concurrency` if that is more. */
 const MAX_ABANDONED = 100;
@@ -85,6 +86,7 @@ export class Handlers {
       void record.ack();
     } catch (error) {
       if (record.lock.settled === undefined) this.#failed(record, error);
+      else if (!record.lock.isLost) this.#failedLate(record, error);
     }
     if (this.#running.delete(record)) freed();
     else this.#abandoned--;
@@ -94,15 +96,31 @@ export class Handlers {
     const { observer } = this.#cluster;
     const { group } = this.#options;
     const { topic, partition, offset, attempt } = record;
-    const isHopeless = error instanceof RecordTypeError;
+    const isHopeless = isOfWrongType(record, error);
     const reason = reasonOf(error);
     const fields = { group, topic, partition, offset, attempt, outcome: isHopeless ? 'dead-letter' : 'retry', error } as const;
-    observer.log.warn('queue.handler-failed', {
+    this.#warn('queue.handler-failed', {
       ...fields,
       advice: `${topic}-${partition} at offset ${offset} failed in delivery ${attempt}: ${reason}`,
     });
     observer.publish('flotilla:failure', fields);
     void (isHopeless ? record.reject({ reason }) : record.release({ reason }));
+  }
+
+  #failedLate({ topic, partition, offset }: AnyQueueRecord, error: unknown): void {
+    const threw = `The handler of ${topic}-${partition} at offset ${offset} threw after it had ended the record`;
+    const advice = `${threw}, which changes nothing: ${reasonOf(error)}`;
+    this.#warn('queue.error-ignored', { group: this.#options.group, topic, partition, offset, error, advice });
+  }
+
+  /** A logger that writes JSON throws at an error with a circle, as those of HTTP clients have. */
+  #warn(event: string, fields: LogFields): void {
+    const { log } = this.#cluster.observer;
+    try {
+      log.warn(event, fields);
+    } catch {
+      log.warn(event, { ...fields, error: reasonOf(fields.error) });
+    }
   }
 
   #abandonOverdue(): void {
@@ -126,8 +144,13 @@ export class Handlers {
   }
 }
 
-/** Node reports a refused connection to a name with several addresses without a message, and some libraries throw plain objects. */
-function reasonOf(thrown: unknown): string {
-  const error = thrown instanceof AggregateError && thrown.message === '' ? (thrown.errors[0] ?? thrown) : thrown;
-  return String((error as Partial<Error> | undefined)?.message || error);
+/** Whether the record itself does not match its type. The error may also be about one that the handler has sent or read. */
+function isOfWrongType(record: AnyQueueRecord, error: unknown): boolean {
+  if (!(error instanceof RecordTypeError)) return false;
+  try {
+    void record[error.part];
+    return false;
+  } catch {
+    return true;
+  }
 }

@@ -118,6 +118,11 @@ export class HeldRecords {
     } else record.lose(lockLost(why));
   }
 
+  /** Fails the delivery of a record that the application has dropped without an outcome, and fires its signal. */
+  drop(record: HeldRecord, reason: string): void {
+    if (this.#held.has(record)) this.#giveUp(record, { type: 'release', reason }, new FlotillaError('CLOSED', reason));
+  }
+
   /** Does not wait for a timer that is overdue. */
   checkIfDue(): void {
     if (this.#options.environment.monotonicMs() > this.#checkedMs + this.#checkMs) this.#check();

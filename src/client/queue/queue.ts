@@ -126,16 +126,24 @@ export class Queue<Received extends QueueRecord<unknown, unknown> = QueueRecord>
     throw new FlotillaError('REQUEST_TIMED_OUT', `No broker of topic ${this.topics.join(', ')} and group ${this.group} answered in time.`);
   }
 
-  /** Yields one record at a time until the queue closes. Call `ack`, `release` or `reject` on each. Leaving the loop closes the queue. */
+  /**
+   * Yields one record at a time until the queue closes. Call `ack`, `release` or `reject` on each. Leaving the loop closes the queue. If
+   * its current record is not ended then, that delivery counts as failed, unless you have called `close` first.
+   */
   async *[Symbol.asyncIterator](): AsyncGenerator<Received, void> {
     if (!this.#begin(1)) return this.#ended();
     this.#isInLoop = true;
+    let current: Received | undefined;
     try {
       do {
-        const [record] = await this.#take(1, Number.POSITIVE_INFINITY, undefined);
-        if (record !== undefined) yield record;
+        [current] = await this.#take(1, Number.POSITIVE_INFINITY, undefined);
+        if (current !== undefined) yield current;
+        current = undefined;
       } while (this.#begin(1));
     } finally {
+      // The loop's body may have thrown. Uncounted, the record would come first after each restart, and never die.
+      if (current !== undefined && !this.#closing.signal.aborted)
+        this.#held.drop(current.lock, 'The worker left its loop without ending the record.');
       this.#isInLoop = false;
       this.#notify();
       await this.close();
