@@ -53,9 +53,11 @@ describe('the back-off of run', () => {
 });
 
 scenario(
-  'a job that dies without a reason has its error from before',
-  async ({ client, send, worker, configure }) => {
+  'a job that dies without a reason has its error from before, also in the dead letter topic',
+  async ({ cluster, client, send, worker, configure }) => {
+    await client.admin.createTopic({ name: 'dlq.jobs', configs: { 'errors.deadletterqueue.group.enable': 'true' } });
     await configure({
+      'errors.deadletterqueue.topic.name': 'dlq.jobs',
       'share.delivery.count.limit': '2',
       'share.record.lock.duration.ms': '1s',
       'share.renew.acknowledge.enable': 'false',
@@ -67,6 +69,10 @@ scenario(
     await delay(2_000);
     const letters = await client.admin.queues.deadLetters(name);
     expect(letters.map(({ reason }) => reason)).toEqual(['The lock expired. An earlier error: No a.', 'No b.']);
+    expect(await cluster.records('dlq.jobs', { count: 2 })).toMatchObject([
+      { headers: { '__dlq.errors.message': 'A worker rejected the record. No b.' } },
+      { headers: { '__dlq.errors.message': expect.stringContaining('No a.') } },
+    ]);
   },
   ONE_BROKER,
 );

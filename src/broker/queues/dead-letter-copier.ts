@@ -119,7 +119,7 @@ export class DeadLetterCopier {
 
   #headers(offset: number, { deliveries, cause, message }: UncopiedRecord) {
     const { topic, partition } = this.#context.partition;
-    const text = `${messages[cause]} ${message}`.trim();
+    const text = `${messages[cause]} ${message || (this.#state.deadReasons.get(offset) ?? '')}`.trim();
     const values = { topic, partition, offset, group: this.#groupId, 'delivery.count': deliveries, message: text };
     return Object.entries(values).map(([name, value]) => ({ key: PREFIX + name, value: encoder.encode(String(value)) }));
   }
