@@ -4,6 +4,7 @@
  *
  *   --systems A,B   default flotilla,kafka,sdk, or flotilla with --beside. Unless it says otherwise, each uses Kafka's Java client:
  *                     flotilla, kafka  three brokers of each
+ *                     kafka-synced     Kafka with flush.messages=1, which syncs too
  *                     nats             NATS JetStream with its own client; it needs Go
  *                     sdk              Flotilla with its SDK
  *                     unpaced          Flotilla with flotilla.produce.max.pause.ms=0
@@ -37,15 +38,17 @@ const SMOKE_STORED_RECORDS = 2_000;
 const WARM_UP_RUN_SECONDS = 2;
 /** A system with a JVM, if only as its client, needs the rule's whole minute. */
 const WINDOW_SECONDS_WITHOUT_JVM = 15;
-const NAME_WIDTH = 11;
+const NAME_WIDTH = 13;
 /** The ratios that are printed, if both systems ran. */
 const PAIRS: readonly (readonly [SystemName, SystemName])[] = [
   ['flotilla', 'kafka'],
+  ['flotilla', 'kafka-synced'],
   ['flotilla', 'nats'],
   ['flotilla', 'unpaced'],
   ['flotilla', 'raft'],
   ['flotilla', 'beside'],
   ['sdk', 'kafka'],
+  ['sdk', 'kafka-synced'],
   ['sdk', 'nats'],
   ['sdk', 'sdk-beside'],
 ];

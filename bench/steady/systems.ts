@@ -12,13 +12,13 @@ import { PeerError } from '../command.ts';
 import { makeTopic } from '../measures.ts';
 import { startFlotilla } from '../peers/flotilla.ts';
 import { JavaClient } from '../peers/java-client.ts';
-import { startKafka } from '../peers/kafka.ts';
+import { SYNCED, startKafka } from '../peers/kafka.ts';
 import { startNats } from '../peers/nats.ts';
 import type { Topics } from '../peers/topics.ts';
 import type { Load, LoadClient } from './loads.ts';
 import { SdkClient } from './sdk.ts';
 
-export const SYSTEMS = ['flotilla', 'kafka', 'nats', 'sdk', 'unpaced', 'raft', 'beside', 'sdk-beside'] as const;
+export const SYSTEMS = ['flotilla', 'kafka', 'kafka-synced', 'nats', 'sdk', 'unpaced', 'raft', 'beside', 'sdk-beside'] as const;
 export type SystemName = (typeof SYSTEMS)[number];
 
 export interface System {
@@ -45,7 +45,8 @@ const onlyProduces = (load: Load) => load.action === 'produce' && load.readers =
 /** The system stops when `opened` is disposed. @throws PeerError */
 export function openSystem(name: SystemName, places: Places, opened: AsyncDisposableStack): Promise<System> {
   if (name === 'raft') return openFloor(places.env, opened);
-  if (name === 'kafka') return openKafka(opened);
+  if (name === 'kafka') return openKafka([], opened);
+  if (name === 'kafka-synced') return openKafka(SYNCED, opened);
   return name === 'nats' ? openNats(opened) : openFlotilla(name, places, opened);
 }
 
@@ -72,8 +73,8 @@ async function openFlotilla(name: SystemName, { beside, env }: Places, opened: A
   };
 }
 
-async function openKafka(opened: AsyncDisposableStack): Promise<System> {
-  const { bootstrap, pids } = opened.use(await startKafka());
+async function openKafka(settings: readonly string[], opened: AsyncDisposableStack): Promise<System> {
+  const { bootstrap, pids } = opened.use(await startKafka(settings));
   const client = opened.use(await JavaClient.start(bootstrap));
   return { pids, isNode: false, client, topics: client, leaderOf: (topic) => client.leaderOf(topic), canRun: () => true };
 }
