@@ -276,6 +276,8 @@ export interface DecodeOptions {
   readonly maxBytes: number;
   /** If set, the checksum is verified first. */
   readonly crc32c?: Crc32c | undefined;
+  /** If true, the decompressed bytes are valid only until the next batch is decompressed. Default: false. */
+  readonly borrows?: boolean;
 }
 
 /**
@@ -319,6 +321,7 @@ export function checkCrc(batch: Uint8Array, header: BatchHeader, crc32c: Crc32c)
 function decompress(payload: Uint8Array, name: CompressionName, options: DecodeOptions): Uint8Array {
   const codec = options.compression.reader(name);
   try {
+    if (options.borrows && codec.lend !== undefined) return codec.lend(payload, options.maxBytes);
     return codec.decompress(payload, options.maxBytes);
   } catch (error) {
     if (error instanceof FlotillaError) throw error;

@@ -14,7 +14,13 @@ const remedies: Readonly<Record<CompressionName, string>> = {
 export const MAX_DECOMPRESSED_BYTES = 256 << 20;
 
 /** A codec that can only decompress. */
-export type Decompression = Pick<Compression, 'name' | 'decompress'>;
+export type Decompression = Pick<LendingCompression, 'name' | 'decompress' | 'lend'>;
+
+/** A codec that may decompress into memory that it reuses. */
+export interface LendingCompression extends Compression {
+  /** Like `decompress`, but the next call of any codec's `lend` overwrites the result. */
+  lend?(bytes: Uint8Array, maxBytes: number): Uint8Array;
+}
 
 /** A codec that may compress in other threads. Codecs in a simulation do not. */
 export interface BackgroundCompression extends Compression {

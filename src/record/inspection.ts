@@ -42,7 +42,7 @@ export function inspectBatch(batch: Uint8Array, header: BatchHeader, codecs: Cod
 
 function decompressed(batch: Uint8Array, header: BatchHeader, compression: CompressionTable, maxBytes: number): Uint8Array {
   try {
-    return payloadOf(batch, header, { compression, maxBytes });
+    return payloadOf(batch, header, { compression, maxBytes, borrows: true });
   } catch (error) {
     // The checksum is right, so the batch was built this way. A producer would send it again after CORRUPT_MESSAGE.
     if (!(error instanceof FlotillaError) || error.code !== 'CORRUPT_MESSAGE') throw error;

@@ -1,17 +1,14 @@
 /** The structure of an lz4 frame (https://github.com/lz4/lz4/blob/dev/doc/lz4_Frame_format.md). Its numbers are little-endian. */
 import { copyOf } from '../base/bytes.ts';
+import { xxHash32 } from './xxhash32.ts';
 
 const MAGIC = 0x184d2204;
 const DESCRIPTOR_AT = 4;
 const Flag = { independent: 0x20, blockChecksums: 0x10, contentSize: 0x08, contentChecksum: 0x04, dictionary: 0x01 } as const;
+/** Version 1 with independent blocks. */
+const USUAL_FLAGS = 0x40 | Flag.independent;
 /** The maximum decompressed size of a block, indexed by the block size id in the frame descriptor. */
 const BLOCK_BYTES = [0, 0, 0, 0, 64 * 1024, 256 * 1024, 1024 * 1024, 4 * 1024 * 1024] as const;
-
-const PRIME_1 = 0x9e3779b1;
-const PRIME_2 = 0x85ebca77;
-const PRIME_3 = 0xc2b2ae3d;
-const PRIME_4 = 0x27d4eb2f;
-const PRIME_5 = 0x165667b1;
 
 export interface Lz4Block {
   /** The position of the block's data. */
@@ -20,13 +17,16 @@ export interface Lz4Block {
   readonly isCompressed: boolean;
 }
 
-/**
- * Lists the blocks of the frame that the bytes start with. `end` is the position after the frame, and `blockBytes` the most that one block
- * holds when decompressed. Returns undefined if there is no whole frame.
- */
-export function lz4Blocks(
-  bytes: Uint8Array,
-): { readonly blocks: readonly Lz4Block[]; readonly blockBytes: number; readonly end: number } | undefined {
+export interface Lz4Frame {
+  readonly blocks: readonly Lz4Block[];
+  /** The most that one block holds when decompressed. */
+  readonly blockBytes: number;
+  /** The position after the frame. */
+  readonly end: number;
+}
+
+/** Lists the blocks of the frame that the bytes start with. Returns undefined if there is no whole frame. */
+export function lz4Blocks(bytes: Uint8Array): Lz4Frame | undefined {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (bytes.length < DESCRIPTOR_AT + 2 || view.getUint32(0, true) !== MAGIC) return undefined;
   const flags = view.getUint8(DESCRIPTOR_AT);
@@ -52,6 +52,30 @@ export function isLinked(frame: Uint8Array): boolean {
   return ((frame[DESCRIPTOR_AT] ?? 0) & Flag.independent) === 0;
 }
 
+/** Whether the descriptor is intact, and names independent blocks of a known size, no dictionary and no reserved bit. */
+export function hasUsualDescriptor(frame: Uint8Array): boolean {
+  const flags = frame[DESCRIPTOR_AT] ?? 0;
+  const sizes = frame[DESCRIPTOR_AT + 1] ?? 0;
+  if ((flags & ~(Flag.blockChecksums | Flag.contentSize | Flag.contentChecksum)) !== USUAL_FLAGS) return false;
+  if ((sizes & 0x0f) !== 0 || !BLOCK_BYTES[sizes >> 4]) return false;
+  const end = descriptorEnd(flags);
+  return frame[end] === headerChecksum(frame, end);
+}
+
+/** Whether the size and the checksums that the frame states, if any, are those of its blocks and of `plain`, its content. */
+export function matchesContent(bytes: Uint8Array, { blocks, end }: Lz4Frame, plain: Uint8Array): boolean {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const flags = view.getUint8(DESCRIPTOR_AT);
+  const isIntact = ({ at, length }: Lz4Block) => view.getUint32(at + length, true) === xxHash32(bytes.subarray(at, at + length));
+  if (flags & Flag.contentSize && view.getBigUint64(DESCRIPTOR_AT + 2, true) !== BigInt(plain.length)) return false;
+  if (flags & Flag.blockChecksums && !blocks.every(isIntact)) return false;
+  return (flags & Flag.contentChecksum) === 0 || view.getUint32(end - 4, true) === xxHash32(plain);
+}
+
+function headerChecksum(frame: Uint8Array, end: number): number {
+  return (xxHash32(frame.subarray(DESCRIPTOR_AT, end)) >>> 8) & 0xff;
+}
+
 function descriptorEnd(flags: number): number {
   return DESCRIPTOR_AT + 2 + (flags & Flag.contentSize ? 8 : 0) + (flags & Flag.dictionary ? 4 : 0);
 }
@@ -64,24 +88,6 @@ export function withHeaderChecksum(frame: Uint8Array): Uint8Array {
   const end = descriptorEnd(frame[DESCRIPTOR_AT] ?? 0);
   if (frame.length <= end) return frame;
   const right = copyOf(frame);
-  right[end] = (shortXxHash32(frame.subarray(DESCRIPTOR_AT, end)) >>> 8) & 0xff;
+  right[end] = headerChecksum(frame, end);
   return right;
-}
-
-/** xxHash32 with seed 0, for inputs shorter than 16 bytes. */
-function shortXxHash32(bytes: Uint8Array): number {
-  let hash = (PRIME_5 + bytes.length) | 0;
-  let at = 0;
-  for (; at + 4 <= bytes.length; at += 4) {
-    const word = (bytes[at] ?? 0) | ((bytes[at + 1] ?? 0) << 8) | ((bytes[at + 2] ?? 0) << 16) | ((bytes[at + 3] ?? 0) << 24);
-    hash = Math.imul(rotated((hash + Math.imul(word, PRIME_3)) | 0, 17), PRIME_4);
-  }
-  for (; at < bytes.length; at++) hash = Math.imul(rotated((hash + Math.imul(bytes[at] ?? 0, PRIME_5)) | 0, 11), PRIME_1);
-  hash = Math.imul(hash ^ (hash >>> 15), PRIME_2);
-  hash = Math.imul(hash ^ (hash >>> 13), PRIME_3);
-  return (hash ^ (hash >>> 16)) >>> 0;
-}
-
-function rotated(value: number, bits: number): number {
-  return (value << bits) | (value >>> (32 - bits));
 }

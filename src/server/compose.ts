@@ -11,8 +11,7 @@ import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
 import { HttpProtocol } from '../http/protocol.ts';
 import { KafkaProtocol } from '../kafka/protocol.ts';
-import { nodeCompressions } from '../platform/compression/codecs.ts';
-import { nativeCompressions } from '../platform/compression/native.ts';
+import { brokerCompressions } from '../platform/compression/reused/codecs.ts';
 import { crc32 } from '../platform/crc32.ts';
 import { nativeCrc32c } from '../platform/crc32c.ts';
 import { NodeDisk } from '../platform/disk/disk.ts';
@@ -95,7 +94,7 @@ export async function composeBroker(
     certificates: tls && (() => tls.certificates()),
     crc32,
     crc32c: nativeCrc32c,
-    compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]),
+    compression: new CompressionTable(brokerCompressions),
     compute: new WorkerCompute(),
     schemaWorker: new SchemaThread(),
     cryptography: threadedCryptography(),

@@ -69,7 +69,7 @@ function outputOf(start: (done: zlib.CompressCallback) => void): Promise<Uint8Ar
 }
 
 /** A false size wastes at most this much memory. */
-const MAX_CHUNK_BYTES = 4 << 20;
+export const MAX_CHUNK_BYTES = 4 << 20;
 
 /** Node joins its output chunks by copying them. It needs only one if that is larger than the output. */
 function outputOptions(statedBytes: number | undefined, maxBytes: number) {

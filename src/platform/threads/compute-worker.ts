@@ -6,13 +6,12 @@ import { payloadOf, readBatchHeader } from '../../record/batch.ts';
 import { BatchCleaner } from '../../record/cleaning.ts';
 import { CompressionTable, MAX_DECOMPRESSED_BYTES } from '../../record/compression.ts';
 import { inspectBatch } from '../../record/inspection.ts';
-import { nodeCompressions } from '../compression/codecs.ts';
-import { nativeCompressions } from '../compression/native.ts';
+import { brokerCompressions } from '../compression/reused/codecs.ts';
 import { nativeCrc32c } from '../crc32c.ts';
 import { type ComputeRequest, type ComputeResponse, transferable } from './compute-messages.ts';
 import { lowerThreadPriority } from './priority.ts';
 
-const codecs = { compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]), crc32c: nativeCrc32c };
+const codecs = { compression: new CompressionTable(brokerCompressions), crc32c: nativeCrc32c };
 const port = must(parentPort ?? undefined, 'this module must run in a worker thread');
 let cleaning: BatchCleaner | undefined;
 

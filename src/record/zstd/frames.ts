@@ -55,6 +55,11 @@ export function declaredZstdSize(bytes: Uint8Array): number | undefined {
   return readFrameHeader(new ByteReader(bytes.subarray(4))).size;
 }
 
+/** Returns how far back the frame at the start of the bytes says that its matches reach. */
+export function zstdWindowBytes(bytes: Uint8Array): number {
+  return readFrameHeader(new ByteReader(bytes.subarray(4))).windowBytes;
+}
+
 function readFrame(input: ByteReader, output: Output): void {
   const { size, checksumBytes } = readFrameHeader(input);
   output.beginFrame();
@@ -63,17 +68,24 @@ function readFrame(input: ByteReader, output: Output): void {
   input.take(checksumBytes);
 }
 
-/** `size` is the decompressed size, if the frame states it. */
-function readFrameHeader(input: ByteReader): { readonly size: number | undefined; readonly checksumBytes: number } {
+interface FrameHeader {
+  /** The decompressed size, if the frame states it. */
+  readonly size: number | undefined;
+  /** This decoder ignores it, because it keeps all output. */
+  readonly windowBytes: number;
+  readonly checksumBytes: number;
+}
+
+function readFrameHeader(input: ByteReader): FrameHeader {
   const flags = input.number(1);
   check((flags & Flag.reserved) === 0, 'a reserved bit is set');
   const isSingleSegment = (flags & Flag.singleSegment) !== 0;
-  // The window size does not matter, because all output is kept.
-  if (!isSingleSegment) input.take(1);
+  const window = isSingleSegment ? undefined : input.number(1);
   check(input.number((1 << (flags & 3)) >> 1) === 0, 'it needs a dictionary');
   const sizeBytes = flags >> 6 === 0 && !isSingleSegment ? 0 : 1 << (flags >> 6);
   const size = input.number(sizeBytes) + (sizeBytes === 2 ? 256 : 0);
-  return { size: sizeBytes === 0 ? undefined : size, checksumBytes: flags & Flag.checksum ? 4 : 0 };
+  const windowBytes = window === undefined ? size : 2 ** (7 + (window >> 3)) * (8 + (window & 7));
+  return { size: sizeBytes === 0 ? undefined : size, windowBytes, checksumBytes: flags & Flag.checksum ? 4 : 0 };
 }
 
 function readBlockHeader(input: ByteReader): { readonly kind: number; readonly size: number; readonly isLast: boolean } {

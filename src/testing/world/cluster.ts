@@ -5,8 +5,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerOptions } from '../../broker/assembly/options.ts';
 import { type Broker, type ServedTransport, startBroker } from '../../broker/broker.ts';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
-import { nodeCompressions } from '../../platform/compression/codecs.ts';
-import { nativeCompressions } from '../../platform/compression/native.ts';
+import { brokerCompressions } from '../../platform/compression/reused/codecs.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { nativeCrc32c } from '../../platform/crc32c.ts';
 import type { Lane, MakeCore, PeerIdentity } from '../../raft/types.ts';
@@ -148,7 +147,7 @@ export class SimCluster {
     machine.broker = undefined;
     this.time.pause(machine.completions, 0);
     this.onStart(machine);
-    const compression = new CompressionTable([...nodeCompressions, ...nativeCompressions]);
+    const compression = new CompressionTable(brokerCompressions);
     machine.broker = await startBroker({
       config: this.#configOf(machine),
       environment,

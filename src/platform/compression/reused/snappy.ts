@@ -1,0 +1,21 @@
+/** Decodes snappy with its library. That makes a buffer for each block, so this frees each at once. */
+import { uncompressSync } from 'snappy';
+import { snappyBlocks } from '../snappy-blocks.ts';
+import type { Decoder } from './decoder.ts';
+
+/** A copy belongs to V8, which can free it on request. */
+const OPTIONS = { asBuffer: true, copyOutputData: true };
+
+export const decodeSnappy: Decoder = (bytes, output, limit) => {
+  const { blocks, size } = snappyBlocks(bytes, limit);
+  if (size > limit) return size;
+  const plain = new Uint8Array(output.buffer);
+  let to = 0;
+  for (const block of blocks) {
+    const part = uncompressSync(block, OPTIONS) as Buffer<ArrayBuffer>;
+    plain.set(part, to);
+    to += part.length;
+    part.buffer.transfer(0);
+  }
+  return size;
+};

@@ -1,0 +1,73 @@
+/**
+ * Decodes gzip and zstd with a native context that serves many batches. Node's synchronous functions make a stream, a context and output
+ * buffers for each call, and its streams pass each chunk through the thread pool. So this calls the stream's handle, as those functions do.
+ * The handle is not public API: if a version of Node lacks it, every batch is declined.
+ */
+import type { Transform } from 'node:stream';
+import * as zlib from 'node:zlib';
+import { firstZstdFrameSize, zstdWindowBytes } from '../../../record/zstd/frames.ts';
+import { MAX_CHUNK_BYTES } from '../codecs.ts';
+import { DECLINED, type Decoder } from './decoder.ts';
+
+interface Internals {
+  readonly _handle?: {
+    writeSync?(flush: number, input: Uint8Array, at: number, length: number, output: Uint8Array, to: number, room: number): void;
+  } | null;
+  /** After a write: the room that is left in the output, and the bytes that are left of the input. */
+  readonly _writeState?: Uint32Array;
+}
+
+export function gzipDecoder(): Decoder {
+  let stream: zlib.Gunzip | undefined;
+  return (bytes, output, limit) => {
+    if (stream?.destroyed === false) stream.reset();
+    else stream = quiet(zlib.createGunzip());
+    return decode(stream, zlib.constants.Z_FINISH, bytes, output, limit);
+  };
+}
+
+/** zstd resets its context at the end of each frame. */
+export function zstdDecoder(): Decoder {
+  let stream: zlib.ZstdDecompress | undefined;
+  let largestWindow = 0;
+  return (bytes, output, limit) => {
+    if (firstZstdFrameSize(bytes) !== bytes.length) return DECLINED;
+    if (stream?.destroyed !== false) {
+      stream = quiet(zlib.createZstdDecompress());
+      largestWindow = 0;
+    }
+    const window = zstdWindowBytes(bytes);
+    largestWindow = Math.max(largestWindow, window);
+    const size = decode(stream, zlib.constants.ZSTD_e_end, bytes, output, limit);
+    if (size <= window || window === largestWindow) return size;
+    // The context has kept more history than this frame asks for, so it may have followed a match that a reader's new context cannot.
+    stream.destroy();
+    return DECLINED;
+  };
+}
+
+/** An error also destroys the stream, which {@link decode} sees at once. */
+function quiet<Stream extends Transform>(stream: Stream): Stream {
+  return stream.on('error', () => {});
+}
+
+/** Destroys the stream unless it has decoded all the bytes, so that nothing of a bad batch reaches the next. */
+function decode(stream: Transform, flush: number, bytes: Uint8Array, output: DataView, limit: number): number {
+  const { _handle: handle, _writeState: state } = stream as Internals;
+  if (handle?.writeSync === undefined || state?.length !== 2) return DECLINED;
+  const plain = new Uint8Array(output.buffer);
+  let size = 0;
+  let unread = bytes.length;
+  for (let isFull = true; isFull && size <= limit; ) {
+    // With more room than the one-shot codec gives it, zstd would not hold a large frame to its window.
+    const room = Math.min(limit + 1 - size, MAX_CHUNK_BYTES);
+    handle.writeSync(flush, bytes, bytes.length - unread, unread, plain, size, room);
+    if (stream.destroyed) return DECLINED;
+    size += room - (state[0] as number);
+    unread = state[1] as number;
+    isFull = state[0] === 0;
+  }
+  if (size <= limit && unread === 0) return size;
+  stream.destroy();
+  return size > limit ? size : DECLINED;
+}
