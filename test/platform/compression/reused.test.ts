@@ -120,8 +120,8 @@ describe.each(brokerCompressions)('$name', (codec) => {
     const plain = Buffer.concat([noise(20, 1), Buffer.alloc(300, 'abc'), noise(20, 1), noise(70, 2)]);
     for (const frame of [codec.compress(plain), ...FORMS[codec.name]!.map((compress) => compress(plain))]) {
       for (let at = 0; at < frame.length; at++) {
-        expectSameAnswer(codec, frame.subarray(0, at));
-        for (let bit = 0; bit < 8; bit++) expectSameAnswer(codec, Uint8Array.from(frame).with(at, frame[at]! ^ (1 << bit)));
+        expectSameAnswer(codec, frame.subarray(0, at), 1_000);
+        for (let bit = 0; bit < 8; bit++) expectSameAnswer(codec, Uint8Array.from(frame).with(at, frame[at]! ^ (1 << bit)), 1_000);
       }
     }
   });
@@ -156,6 +156,8 @@ test.each([
   const frame = compress(plain);
   expectReused(codecOf('zstd'), streamed(plain), plain);
   const windowOf128KiB = frame.with(5, 7 << 3);
+  expect(expectSameAnswer(codecOf('zstd'), windowOf128KiB, REUSED_BYTES)).toBe('damaged');
+  // This time the context is new.
   expect(expectSameAnswer(codecOf('zstd'), windowOf128KiB, REUSED_BYTES)).toBe('damaged');
   expectReused(codecOf('zstd'), frame, plain);
 });

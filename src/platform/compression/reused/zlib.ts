@@ -17,11 +17,14 @@ interface Internals {
   readonly _writeState?: Uint32Array;
 }
 
+/** Node's types leave out this stream's `reset`. */
+type ResettableGunzip = zlib.Gunzip & zlib.ZlibReset;
+
 export function gzipDecoder(): Decoder {
-  let stream: zlib.Gunzip | undefined;
+  let stream: ResettableGunzip | undefined;
   return (bytes, output, limit) => {
     if (stream?.destroyed === false) stream.reset();
-    else stream = quiet(zlib.createGunzip());
+    else stream = quiet(zlib.createGunzip() as ResettableGunzip);
     return decode(stream, zlib.constants.Z_FINISH, bytes, output, limit);
   };
 }
