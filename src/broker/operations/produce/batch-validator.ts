@@ -14,8 +14,11 @@ import type { Partition, ProduceOptions } from '../../partition/partition.ts';
 import type { ProduceResult } from '../../partition/partition-state.ts';
 import type { RecordChecks } from '../../schemas/record-checks.ts';
 
-/** The event loop inspects a batch within these three limits, which takes at most a millisecond or two. */
-export const INLINE_COMPRESSED_BYTES = 32 << 10;
+/**
+ * The event loop inspects a batch within these three limits, which takes at most a millisecond or two. JSON shrinks to about a fifth, so a
+ * batch within the first limit seldom exceeds the second.
+ */
+export const INLINE_COMPRESSED_BYTES = 96 << 10;
 export const INLINE_DECOMPRESSED_BYTES = 512 << 10;
 export const INLINE_RECORDS = 65_536;
 /** One request can hold thousands of small batches. After this many milliseconds in one turn, the worker gets the rest. */
