@@ -1,5 +1,5 @@
 /** Instances of an application in a simulated cluster, each on its own machine with its own disk. They run the production code. */
-import type { ClientLogger } from '../../src/client/index.ts';
+import type { ClientLogger, OpenTelemetryApi } from '../../src/client/index.ts';
 import { Client } from '../../src/client/index.ts';
 import type { StartOptions, StreamsApplication, StreamsInstance } from '../../src/streams/index.ts';
 import type { Fetch } from '../../src/streams/query/wire.ts';
@@ -38,6 +38,8 @@ export class Instances<Tables> {
   readonly log: Logged[] = [];
   /** The errors with which instances have stopped by themselves. */
   readonly failures: unknown[] = [];
+  /** For the clients of instances that start from now on. */
+  openTelemetry: OpenTelemetryApi | undefined;
   readonly #cluster: TestCluster;
   readonly #application: StreamsApplication<Tables>;
   readonly #options: StartOptions;
@@ -78,7 +80,7 @@ export class Instances<Tables> {
     const disk = this.#disks.get(id) ?? new MemoryDisk();
     this.#disks.set(id, disk);
     const begin = async () => {
-      const client = await clients.open(machine, { bootstrap: this.#cluster.bootstrap, logger });
+      const client = await clients.open(machine, { bootstrap: this.#cluster.bootstrap, logger, openTelemetry: this.openTelemetry });
       const process: Process<Tables> = { host, environment, client, instance: undefined };
       this.#processes.set(id, process);
       const platform = { cryptography, fetch: this.#fetchFrom(environment), openDisk: async () => slowed(disk, environment) };

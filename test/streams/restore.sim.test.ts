@@ -1,6 +1,6 @@
 /** Local stores that outlive a restore of the cluster, after which other records have their offsets. */
 import { expect, onTestFinished, test } from 'vitest';
-import { defineTopic, json, string } from '../../src/client/index.ts';
+import { defineTopic, json, type OpenTelemetryApi, string } from '../../src/client/index.ts';
 import { defineStreams, type StreamsApplication } from '../../src/streams/index.ts';
 import { withPrefix } from '../../src/streams/state/disk.ts';
 import { TestCluster } from '../../src/testing/index.ts';
@@ -17,6 +17,16 @@ const naming = defineStreams('app', (from) => {
     .leftJoin('named', from.globalTable(names), (_, name) => name ?? 'nobody', { on: (word) => word })
     .to(out);
 });
+
+function mockOpenTelemetry(): OpenTelemetryApi {
+  const root = { getValue: () => undefined, setValue: () => root, deleteValue: () => root };
+  const span = { setAttributes() {}, setStatus() {}, recordException() {}, end() {} };
+  return {
+    trace: { getTracer: () => ({ startSpan: () => span }), setSpan: () => root, getSpanContext: () => undefined },
+    context: { active: () => root, with: (_, task) => task() },
+    propagation: { inject: (_, carrier) => void Object.assign(carrier, { traceparent: '00' }), extract: () => root },
+  };
+}
 
 async function begin<Tables>(application: StreamsApplication<Tables>) {
   const cluster = await TestCluster.start({ time: 'virtual', topics: ['words', 'names', 'out'].map((name) => ({ name, partitions: 1 })) });
@@ -92,4 +102,30 @@ test("a store with an earlier version's checkpoint is kept", async () => {
   const { topicId, offsets, atMs } = JSON.parse(text);
   await disk.write([[key, JSON.stringify({ topicId, offsets, atMs })]]);
   expect([await run(1, 'kept'), discarded()]).toEqual([{ kept: 2 }, 0]);
+});
+
+test('a store is kept if tracing adds a header to its changelog', async () => {
+  const { instances, run, discarded } = await begin(counting);
+  instances.openTelemetry = mockOpenTelemetry();
+  await run(1, 'kept');
+  expect([await run(1, 'kept'), discarded()]).toEqual([{ kept: 2 }, 0]);
+});
+
+test('a store is kept if the broker sets the times of its changelog', async () => {
+  const { cluster, run, discarded } = await begin(counting);
+  await run(1, 'kept');
+  const { admin } = await cluster.client();
+  await admin.alterTopicConfigs('app-counts-changelog', { set: { 'message.timestamp.type': 'LogAppendTime' } });
+  await run(1, 'kept');
+  expect([await run(1, 'kept'), discarded()]).toEqual([{ kept: 3 }, 0]);
+});
+
+test('a global table keeps its rows if retention removes only what it has read', async () => {
+  const { cluster, send, run, discarded } = await begin(naming);
+  await send('names', ['old']);
+  await run(1, 'old');
+  const { admin } = await cluster.client();
+  await admin.deleteRecords([{ topic: 'names', partition: 0, before: 1 }]);
+  await send('names', ['new']);
+  expect([await run(1, 'old', 'new'), discarded()]).toEqual([{ old: 'old', new: 'new' }, 0]);
 });

@@ -18,7 +18,7 @@ import type { Work } from '../task/task.ts';
 import type { TaskId } from '../topology/plan.ts';
 import { StalePlanError } from '../topology/stale-plan.ts';
 import type { Context } from './context.ts';
-import { advance, type Followed } from './follower.ts';
+import { advance, COMMIT_ID, type Followed } from './follower.ts';
 import type { OutputEnds, ProgressUpdate } from './task-progress.ts';
 
 export interface Position {
@@ -79,7 +79,7 @@ export class Committer {
     const { partition } = this.#id;
     const lastRecords: (Promise<RecordMetadata> | undefined)[] = [];
     // After a restore, an equal change may get the same offset. This random header tells the two apart.
-    const headers = [{ key: 'commit.id', value: bytesOf(String(environment.uint32())) }];
+    const headers = [{ key: COMMIT_ID, value: bytesOf(String(environment.uint32())) }];
     const totals = losses !== undefined || this.hasUnwrittenLosses ? await this.#totalsWith(losses, signal) : undefined;
     const write = async (tx: Transaction) => {
       const lastOutputs = await this.#writeOutputs(tx, outputs, progress.ends);

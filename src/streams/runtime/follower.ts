@@ -30,6 +30,8 @@ export interface Progress {
 
 type Copied = RecordContent & { readonly offset: number };
 
+/** The header of a commit's last changelog record. */
+export const COMMIT_ID = 'commit.id';
 const DEFAULT_TOMBSTONE_MS = 86_400_000;
 const IDLE_POLL_MS = 1_000;
 const TURN_MS = 10;
@@ -65,11 +67,12 @@ export async function prepare(
       if (offset !== undefined && (offset < start || offset > end)) return 'the topic no longer has its offset';
       // The one offset that a current copy may lack is a marker.
       if (offset !== undefined && isOld && offset < end - 1) return 'compaction may have removed deletes that it lacks';
-      const last = lastRecords?.[partition];
-      if (offset === undefined || last === undefined) continue;
+      const noted = lastRecords?.[partition];
+      if (offset === undefined || noted === undefined) continue;
+      // Retention has then removed only what the store has. A rebuild would lose a global table's rows.
+      const last = noted !== null && noted.offset < start ? null : noted;
       // A restore or a recovery gives offsets to other records. If compaction has removed this one, nothing shows that there was none.
-      const from = Math.max(start, last?.offset ?? start);
-      const found = await lastRecordOf(context, { topic, partition, from, to: offset }, options.signal);
+      const found = await lastRecordOf(context, { topic, partition, from: last?.offset ?? start, to: offset }, options.signal);
       if (found?.offset !== last?.offset || found?.checksum !== last?.checksum) return 'the topic no longer has its last record';
     }
     return undefined;
@@ -112,8 +115,9 @@ async function lastRecordOf(
   }
 }
 
-function noteOf(record: Copied): LastRecord {
-  return { offset: record.offset, checksum: recordChecksum(record) };
+/** It leaves out other headers, because tracing adds some that the writer does not see. */
+function noteOf({ offset, timestamp, key, value, headers }: Copied): LastRecord {
+  return { offset, checksum: recordChecksum({ timestamp, key, value, headers: headers.filter((header) => header.key === COMMIT_ID) }) };
 }
 
 /** Notes that the store has all of a partition before `offset`. `last` is the last record that it has got since the previous call. */
