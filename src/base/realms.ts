@@ -23,6 +23,10 @@ export function isSet(value: unknown): value is Set<unknown> {
   return value instanceof Set || isForeign(value, '[object Set]');
 }
 
+export function isError(value: unknown): value is Error {
+  return value instanceof Error || isForeign(value, '[object Error]');
+}
+
 function isForeign(value: unknown, tag: string): boolean {
   return typeof value === 'object' && !(value instanceof Object) && Object.prototype.toString.call(value) === tag;
 }

@@ -1,7 +1,9 @@
 /** Validates the arguments of Admin and GroupAdmin calls. See options/values.ts for how options are read. */
+
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { isUuid } from '../../base/ids.ts';
+import { isMap } from '../../base/realms.ts';
 import { callReads } from '../cluster/calls.ts';
 import { type Isolation, timestampOf } from '../consumer/offsets.ts';
 import { suggestOption } from '../options/names.ts';
@@ -95,7 +97,7 @@ export const replicaCount = count('INVALID_REPLICATION_FACTOR');
 
 /** Converts numbers and booleans to strings. */
 const settings: OptionReader<Readonly<{ [key: string]: string }>> = (value, name) => {
-  const entries = Object.entries(objectLike(value instanceof Map ? Object.fromEntries(value) : value, name, "{ 'retention.ms': '60000' }"));
+  const entries = Object.entries(objectLike(isMap(value) ? Object.fromEntries(value) : value, name, "{ 'retention.ms': '60000' }"));
   return Object.fromEntries(
     entries.map(([key, setting]) => {
       if (!['string', 'number', 'bigint', 'boolean'].includes(typeof setting)) throw invalidOption(`${name}['${key}']`, 'text', setting);

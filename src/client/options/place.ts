@@ -1,6 +1,8 @@
 /** Parses places in a partition. Every call that takes a place uses this parser. */
+
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
+import { isDate } from '../../base/realms.ts';
 import { asMilliseconds, otherTimeUnit } from '../../base/time-units.ts';
 import { invalidOption } from './values.ts';
 
@@ -32,7 +34,7 @@ export function normalizeOffsetSpec(spec: OffsetSpec | string, name = 'The posit
 export function readPlace(value: unknown, name: string): NormalizedOffsetSpec {
   const end = endOf(value);
   if (end !== undefined) return end;
-  if (value instanceof Date) return { time: readTime(value, name) };
+  if (isDate(value)) return { time: readTime(value, name) };
   const { offset, time } = Object(value) as { readonly offset?: unknown; readonly time?: unknown };
   if (offset !== undefined && time === undefined) return { offset: readOffset(offset, `${name}.offset`) };
   if (time !== undefined && offset === undefined) return endOf(time) ?? { time: readTime(time, `${name}.time`) };
@@ -87,7 +89,7 @@ function readOffset(
 }
 
 function readTime(value: unknown, name: string): number {
-  const time = value instanceof Date ? value.getTime() : typeof value === 'bigint' ? Number(value) : value;
+  const time = isDate(value) ? value.getTime() : typeof value === 'bigint' ? Number(value) : value;
   const unit = typeof time === 'number' ? otherTimeUnit(time) : undefined;
   if (typeof time === 'number' && unit !== undefined) {
     const reason = `${formatValue(value)} can only be ${unit}. Use ${asMilliseconds(time)}.`;

@@ -1,6 +1,7 @@
 import type { Clock } from '../../base/environment.ts';
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
+import { isDate } from '../../base/realms.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
 import { headersOfCopy, isValidJobId, JOB_ID_HEADER, MAX_JOB_ID_BYTES, sentHeader } from '../../record/job-id.ts';
 import type { RecordHeader } from '../../record/types.ts';
@@ -139,7 +140,7 @@ function completed(given: RecordToSend, read: RecordToSend): RecordToSend {
 export function plainRecord(given: RecordToSend): ProducerRecord {
   const record = fieldsOf(given);
   const { headers, timestamp } = record;
-  return { ...record, headers: plainHeaders(headers), timestamp: timestamp instanceof Date ? timestamp.getTime() : timestamp };
+  return { ...record, headers: plainHeaders(headers), timestamp: isDate(timestamp) ? timestamp.getTime() : timestamp };
 }
 
 function plainHeaders(headers: RecordToSend['headers']): ProducerRecord['headers'] {
@@ -149,7 +150,7 @@ function plainHeaders(headers: RecordToSend['headers']): ProducerRecord['headers
 }
 
 function millisecondsOf(timestamp: number | Date): number {
-  const ms = timestamp instanceof Date ? timestamp.getTime() : timestamp;
+  const ms = isDate(timestamp) ? timestamp.getTime() : timestamp;
   if (Number.isSafeInteger(ms) && ms >= 0 && otherTimeUnit(ms) === undefined) return ms;
   throw wrongTimestamp(timestamp);
 }

@@ -1,7 +1,9 @@
 /** Converts the fields of a record that tell queues when to deliver it to headers. */
+
 import type { Clock } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
+import { isDate } from '../../base/realms.ts';
 import { otherTimeUnit } from '../../base/time-units.ts';
 import { DELIVER_AT_HEADER, EXPIRES_AT_HEADER, MAX_SCHEDULED_MS, scheduleValue } from '../../record/schedule.ts';
 import type { RecordHeader } from '../../record/types.ts';
@@ -53,7 +55,7 @@ export function dueTimeOf(schedule: RecordSchedule, clock: Pick<Clock, 'wallMs'>
 
 function timeOf(time: number | Date | undefined, name: string): number | undefined {
   if (time === undefined) return undefined;
-  const timeMs = time instanceof Date ? time.getTime() : time;
+  const timeMs = isDate(time) ? time.getTime() : time;
   const isNumber = typeof timeMs === 'number' && timeMs >= 0;
   if (isNumber && timeMs <= MAX_SCHEDULED_MS && timeMs >= LEAST_TIME_MS && otherTimeUnit(timeMs) === undefined) return timeMs;
   const advice = isNumber && timeMs < LEAST_TIME_MS && name === 'deliverAt' ? ' For a time from now, use delay.' : '';

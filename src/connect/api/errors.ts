@@ -1,5 +1,7 @@
 /** The errors by which a connector tells the worker what to do. Any other error fails the task too, and its trace shows the stack. */
+
 import { FlotillaError } from '../../base/errors.ts';
+import { isError } from '../../base/realms.ts';
 
 /** The other system is down or busy. The worker waits and tries again, and the task's status shows the message meanwhile. */
 export class OutageError extends FlotillaError {
@@ -43,7 +45,7 @@ const MAX_CAUSES = 8;
 /** Returns an error and the errors that caused it. */
 export function causesOf(error: unknown): Error[] {
   const causes: Error[] = [];
-  for (let at = error; at instanceof Error && causes.length < MAX_CAUSES; at = at.cause) causes.push(at);
+  for (let at = error; isError(at) && causes.length < MAX_CAUSES; at = at.cause) causes.push(at);
   return causes;
 }
 
