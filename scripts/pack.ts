@@ -13,6 +13,7 @@ import { build } from 'rolldown';
 import { buildBundle } from '../src/cli/bundle/build.ts';
 import { BUNDLES, shippedBundle } from '../src/cli/bundle/layout.ts';
 import { withoutTypes } from '../src/platform/web-files.ts';
+import { PACKED_LOCK_FILE } from '../src/worker/plugins/shipped.ts';
 import { BROWSER, buildEntryPoints, type EntryPoints, entryPointFields } from './entry-points.ts';
 import { root, tool } from './repository.ts';
 
@@ -216,6 +217,7 @@ export async function buildFullPackage(): Promise<string> {
   cpSync(join(root, 'bin'), join(whole, 'bin'), { recursive: true });
   copyWithoutTypes(join(root, 'src/console'), 'console');
   copyWithoutTypes(join(root, 'connectors'), 'connectors');
+  cpSync(join(root, 'package-lock.json'), join(whole, PACKED_LOCK_FILE));
   writeJson(join(whole, 'package.json'), manifestOfWhole());
   writeFileSync(join(whole, 'README.md'), ABOUT);
   await shipBundles();

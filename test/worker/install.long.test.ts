@@ -1,5 +1,5 @@
 /** Installs libraries and plugins with the real npm from a mock registry. */
-import { existsSync } from 'node:fs';
+import { cpSync, existsSync } from 'node:fs';
 import { afterAll, describe, expect, onTestFinished, test } from 'vitest';
 import { TemporaryDirectory } from '../processes.ts';
 import { mockRegistry } from './mock-registry.ts';
@@ -55,6 +55,32 @@ describe('a shipped connector', () => {
     expect(await problems({ 'connector.class': 'store' })).toBe('Hello.');
     expect(notes).toEqual([expect.stringMatching(/^installing store-client@1.0.0/), expect.stringMatching(/^installed /)]);
     expect(existsSync(directory.join('ran'))).toBe(false);
+  });
+
+  test("gets the lock file's versions of what its library depends on, and nothing else of that file", async () => {
+    const client = { name: 'store-client', version: '1.0.0', type: 'module', dependencies: { wire: '^1.0.0' } };
+    const wires = ['1.0.0', '1.1.0'].map((version) => ({
+      manifest: { name: 'wire', version, type: 'module' },
+      index: `export const greeting = "${version}";`,
+    }));
+    await using registry = await mockRegistry(directory.join('locked-registry'), [
+      { manifest: client, index: 'export * from "wire";' },
+      ...wires,
+    ]);
+    const packages = {
+      '': { name: 'flotilla', dependencies: { unrelated: '1.0.0' }, devDependencies: { 'store-client': '1.0.0' } },
+      'node_modules/store-client': { version: '1.0.0', dev: true, dependencies: client.dependencies },
+      'node_modules/unrelated': { version: '1.0.0' },
+      'node_modules/wire': { version: '1.0.0', dev: true },
+    };
+    const shipped = directory.join('locked', 'connectors');
+    cpSync(directory.join('shipped'), shipped, { recursive: true });
+    writeFiles(directory.join('locked'), { 'package-lock.json': { lockfileVersion: 3, packages } });
+    const keys = { 'plugin.path': directory.join('locked-libraries'), 'flotilla.connect.auto.install': 'true' };
+    const { inspector, problems } = inspectorWith({ shipped, keys, variables: { ...registry.variables, NODE_ENV: 'production' } });
+    onTestFinished(() => inspector.close());
+    expect(await problems({ 'connector.class': 'store' })).toBe('1.0.0');
+    expect(new Set(registry.requests)).toEqual(new Set(['store-client', 'wire']));
   });
 });
 

@@ -11,16 +11,20 @@ interface Package {
   readonly index: string;
 }
 
+/** The last version of a name is its latest. */
 export async function mockRegistry(directory: string, packages: readonly Package[]) {
   const requests: string[] = [];
   const server = createServer((request, response) => {
     const [, name, archive] = (request.url ?? '').split('/');
-    const { manifest, index = '' } = packages.find((each) => each.manifest.name === name) ?? {};
+    const all = packages.filter((each) => each.manifest.name === name);
+    const { manifest, index = '' } = all.find((each) => `${each.manifest.version}.tgz` === archive) ?? all.at(-1) ?? {};
     requests.push(name ?? '');
     if (manifest === undefined) return response.writeHead(404).end('{}');
     writeFiles(join(directory, manifest.name), { 'package/package.json': manifest, 'package/index.js': index });
     if (archive !== undefined) return response.end(execFileSync('tar', ['-cz', '-C', join(directory, manifest.name), 'package']));
-    const versions = { [manifest.version]: { ...manifest, dist: { tarball: `${url}/${name}/archive.tgz` } } };
+    const versions = Object.fromEntries(
+      all.map(({ manifest: each }) => [each.version, { ...each, dist: { tarball: `${url}/${name}/${each.version}.tgz` } }]),
+    );
     return response.end(JSON.stringify({ name, 'dist-tags': { latest: manifest.version }, versions }));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');

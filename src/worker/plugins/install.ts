@@ -1,12 +1,12 @@
 /** Installs packages into a plugin directory with npm. No install script runs, and no shell. */
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { copyFile, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { quoted } from '../../base/format-value.ts';
 import { ConnectorError } from '../../connect/index.ts';
 import { rename } from '../../platform/disk/rename.ts';
-import { libraryFolder, type ShippedConnector } from './shipped.ts';
+import { libraryFolder, lockFileOf, type ShippedConnector } from './shipped.ts';
 
 export interface InstallOptions {
   readonly directory: string;
@@ -33,9 +33,14 @@ export async function installLibraries(connector: ShippedConnector, options: Ins
   await mkdir(dirname(folder), { recursive: true });
   const draft = await mkdtemp(`${folder}-`);
   try {
-    await npmInstall(pinned(connector), { ...options, directory: join(draft, 'new') });
+    const directory = join(draft, 'new');
+    await mkdir(directory);
+    await writeFile(join(directory, 'package.json'), JSON.stringify({ private: true, dependencies: connector.dependencies }));
+    // npm keeps the versions of the lock file, so the libraries' own dependencies are the tested ones too.
+    if (existsSync(lockFileOf(connector))) await copyFile(lockFileOf(connector), join(directory, 'package-lock.json'));
+    await npmInstall(pinned(connector), { ...options, directory });
     if (existsSync(folder)) await rename(folder, join(draft, 'old'));
-    await rename(join(draft, 'new'), folder);
+    await rename(directory, folder);
   } finally {
     await rm(draft, { recursive: true, force: true });
   }

@@ -17,6 +17,7 @@ const IS_CLONE = import.meta.url.endsWith('.ts');
 /** The root of the clone or of the package. */
 export const HOME = fileURLToPath(new URL(IS_CLONE ? '../../..' : '../..', import.meta.url));
 export const SHIPPED = join(HOME, 'connectors');
+export const PACKED_LOCK_FILE = 'libraries-lock.json';
 
 /** The broker's image has none. */
 export function shippedConnectors({ shipped }: PluginPlaces): ShippedConnector[] {
@@ -28,6 +29,11 @@ export function shippedConnectors({ shipped }: PluginPlaces): ShippedConnector[]
     version: RELEASE,
     file: join(shipped, name, IS_CLONE ? 'index.ts' : 'index.js'),
   }));
+}
+
+/** Returns the lock file with which a connector was tested. npm leaves its usual name out of a package, and the images have none. */
+export function lockFileOf({ file }: ShippedConnector): string {
+  return join(file, '../../..', IS_CLONE ? 'package-lock.json' : PACKED_LOCK_FILE);
 }
 
 /** Where `flotilla connect install` puts a connector's libraries. Each has its own folder, so that no other plugin changes a version. */
