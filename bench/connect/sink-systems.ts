@@ -21,6 +21,8 @@ export interface Entry {
 
 export interface SinkSystem {
   readonly config: Config;
+  /** Returns the keys that keep a connector's files apart from those of earlier ones. */
+  placeOf?(connector: string): Config;
   /** That of the sink. */
   readonly batchSize: number;
   /** Resolves when the server has confirmed the entries. */
@@ -130,6 +132,7 @@ async function s3(opened: AsyncDisposableStack): Promise<SinkSystem> {
   const { client, Bucket, config } = await startS3(opened);
   return {
     config: { 'connector.class': 's3-sink', ...config, ...AS_LINES },
+    placeOf: (connector) => ({ 'topics.dir': connector }),
     batchSize: FILE_LINES,
     write: (entries) => client.putObject({ Bucket, Key: `loop/${entries[0]?.key}`, Body: linesOf(entries) }),
     clear: async () => {},
@@ -140,7 +143,8 @@ async function hdfs(opened: AsyncDisposableStack): Promise<SinkSystem> {
   const { put, port } = await startHdfs(opened);
   let files = 0;
   return {
-    config: { 'connector.class': 'hdfs-sink', 'hdfs.url': `webhdfs://127.0.0.1:${port()}`, 'topics.dir': '/data/topics', ...AS_LINES },
+    config: { 'connector.class': 'hdfs-sink', 'hdfs.url': `webhdfs://127.0.0.1:${port()}`, ...AS_LINES },
+    placeOf: (connector) => ({ 'topics.dir': `/data/${connector}` }),
     batchSize: FILE_LINES,
     write: (entries) => put(`/data/${files++}`, linesOf(entries)),
     clear: async () => {},

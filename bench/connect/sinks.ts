@@ -6,14 +6,16 @@
  *                  with 200 partitions.
  *   --seconds N    how long the loop writes, after a warm-up of twice that (default 8). The sink then gets as many records. The first
  *                  third of each is not counted.
+ *   --beside DIR   a worker of that checkout takes turns with ours, and each turn has a new worker
+ *   --rounds N     the figures are medians of this many turns (default 1)
  *   --profile DIR  the worker writes a CPU profile of each thread there when it ends
  *   --json         print one object at the end
  */
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { type Client, connect } from '../../src/client/index.ts';
 import { numberFlag, runBenchmark } from '../command.ts';
-import { chosen, Figures, sum } from '../figures.ts';
+import { chosen, Figures, median, sum } from '../figures.ts';
 import { largestResident } from '../processes.ts';
 import { openFlotillaSide, profilingInto, type Side } from './sides.ts';
 import { entriesFrom, PLAIN_JSON, SINK_SYSTEMS, type SinkSystem } from './sink-systems.ts';
@@ -24,13 +26,24 @@ interface Sample {
   readonly records: number;
 }
 
+interface Run {
+  /** The connector's. */
+  readonly name: string;
+  readonly topic: string;
+  /** The topic's records. */
+  readonly total: number;
+}
+
 const OPTIONS = {
   only: { type: 'string' },
   seconds: { type: 'string', default: '8' },
+  beside: { type: 'string' },
+  rounds: { type: 'string', default: '1' },
   profile: { type: 'string' },
   json: { type: 'boolean', default: false },
 } as const;
 const AS_TEXT = { 'key.converter': 'StringConverter', 'value.converter': 'StringConverter' };
+const CHECKOUT = join(import.meta.dirname, '../..');
 const FILL_BATCH = 5_000;
 const OPEN_FILES = 200;
 
@@ -44,7 +57,7 @@ async function main(): Promise<void> {
   await using opened = new AsyncDisposableStack();
   const side = await openFlotillaSide(
     {
-      code: join(import.meta.dirname, '../..'),
+      code: CHECKOUT,
       nodeOptions: profilingInto(values.profile),
       settings: [],
       compression: 'none',
@@ -54,22 +67,45 @@ async function main(): Promise<void> {
   const client = opened.use(await connect({ bootstrap: side.bootstrap }));
   if (names.has('open-files'))
     figures.note('S3 with 200 open files, MB', await openFilesMB(client, side, 100 * Math.ceil(25 * seconds)), { atMost: 300 });
-  const worker = opened.use(await Worker.start(side));
-  for (const name of names) {
-    if (name === 'open-files') continue;
-    await using server = new AsyncDisposableStack();
-    const system = await SINK_SYSTEMS[name](server);
-    // A new server is slow at first.
-    await plainLoop(system, 2 * seconds);
+  for (const name of names) if (name !== 'open-files') await noteSink(client, side, name, seconds, figures);
+  figures.end();
+}
+
+async function noteSink(client: Client, side: Side, name: keyof typeof SINK_SYSTEMS, seconds: number, figures: Figures): Promise<void> {
+  await using server = new AsyncDisposableStack();
+  const system = await SINK_SYSTEMS[name](server);
+  const sides = values.beside === undefined ? [side] : [side, withCheckout(side, values.beside)];
+  const [loops, sinks] = [[] as number[], sides.map((): number[] => [])];
+  // A new server is slow at first.
+  await plainLoop(system, 2 * seconds);
+  let total = 0;
+  for (let round = 0; round < numberFlag('rounds', values.rounds, 1); round++) {
     await system.clear();
     const loop = await plainLoop(system, seconds);
-    await system.clear();
-    const sink = await throughSink(client, worker, name, system, loop.at(-1)?.records ?? 0);
-    figures.note(`${name}, plain loop, records a second`, Math.round(rateOf(loop)));
-    figures.note(`${name}, sink, records a second`, Math.round(rateOf(sink)));
-    figures.note(`${name}, share`, rateOf(sink) / rateOf(loop), { atLeast: 0.7 });
+    loops.push(rateOf(loop));
+    if (round === 0) {
+      total = loop.at(-1)?.records ?? 0;
+      await fill(client, name, total);
+    }
+    for (const [at, each] of round % 2 === 0 ? sides.entries() : [...sides.entries()].reverse()) {
+      await system.clear();
+      await using worker = await Worker.start(each);
+      sinks[at]?.push(rateOf(await throughSink(client, worker, { name: `${name}-${round}-${at}`, topic: name, total }, system)));
+    }
   }
-  figures.end();
+  const [loop, [ours = 0, other]] = [median(loops), sinks.map(median)];
+  figures.note(`${name}, plain loop, records a second`, Math.round(loop));
+  figures.note(`${name}, sink, records a second`, Math.round(ours));
+  figures.note(`${name}, share`, ours / loop, { atLeast: 0.75 });
+  if (other !== undefined) figures.note(`${name}, share of the other checkout`, other / loop);
+}
+
+function withCheckout(side: Side, checkout: string): Side {
+  const command = (folder: string) => resolve(folder, 'bin/flotilla.js');
+  return {
+    ...side,
+    workerCommand: (url) => side.workerCommand(url).map((word) => (word === command(CHECKOUT) ? command(checkout) : word)),
+  };
 }
 
 /** Returns the peak memory of a new worker whose S3 sink fills a file of JSON for each partition, all at once. */
@@ -113,14 +149,17 @@ async function plainLoop(system: SinkSystem, seconds: number): Promise<Sample[]>
   return samples;
 }
 
-/** Samples the group's offset whenever a commit has moved it. */
-async function throughSink(client: Client, worker: Worker, name: string, system: SinkSystem, total: number): Promise<Sample[]> {
-  await client.admin.createTopic({ name, partitions: 1, replicas: 3 });
+async function fill(client: Client, topic: string, total: number): Promise<void> {
+  await client.admin.createTopic({ name: topic, partitions: 1, replicas: 3 });
   await using producer = client.producer();
   for (let first = 0; first < total; first += FILL_BATCH)
-    await producer.sendBatch(name, entriesFrom(first, Math.min(FILL_BATCH, total - first)));
+    await producer.sendBatch(topic, entriesFrom(first, Math.min(FILL_BATCH, total - first)));
+}
+
+/** Samples the group's offset whenever a commit has moved it. */
+async function throughSink(client: Client, worker: Worker, { name, topic, total }: Run, system: SinkSystem): Promise<Sample[]> {
   const samples = [{ atMs: performance.now(), records: 0 }];
-  await worker.create(name, { ...AS_TEXT, ...system.config, topics: name });
+  await worker.create(name, { ...AS_TEXT, ...system.config, ...system.placeOf?.(name), topics: topic });
   const hasAll = async () => {
     const group = await client.admin.groups.describe(`connect-${name}`).catch(() => undefined);
     const records = group?.offsets[0]?.offset ?? 0;

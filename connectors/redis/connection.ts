@@ -79,10 +79,11 @@ export class Connection {
     return this.#within('redis.operation.timeout.ms', Promise.all(commands.map(this.#send)));
   }
 
-  /** Resolves if the earlier writes are on a primary, and on `redis.wait.replicas` of its replicas. @throws as {@link run} does */
-  async confirm(): Promise<void> {
+  /** Resolves once the writes are on a primary, and on `redis.wait.replicas` of its replicas. @throws as {@link run} does */
+  async write(commands: readonly Command[]): Promise<void> {
     const { 'redis.wait.replicas': wanted, 'redis.operation.timeout.ms': timeoutMs } = this.#context.config;
-    await this.#requirePrimary();
+    // The server answers in order, so it tells the role that it has after the writes.
+    await Promise.all([this.run(commands), this.#requirePrimary()]);
     if (wanted === 0) return;
     const counts = await this.#runOnPrimaries(['WAIT', String(wanted), String(timeoutMs >> 1)]);
     const least = Math.min(...counts.map(Number));

@@ -4,8 +4,6 @@ import { type Command, Connection } from './connection.ts';
 import { type Config, SETTINGS } from './settings.ts';
 
 interface Change {
-  /** Equal for equal keys, also if one is text and the other bytes. */
-  readonly identity: string;
   readonly key: string | Buffer;
   /** Null deletes the key. */
   readonly value: string | Buffer | null;
@@ -32,9 +30,7 @@ export const redisSink = defineSink({
   batchSize: () => BATCH_SIZE,
   open: (context) => Connection.open(context),
   async write(records, context, connection) {
-    const last = new Map(convertEach(records, context, changeOf).map((change) => [change.identity, change]));
-    await connection.run(commandsOf([...last.values()], connection.isCluster));
-    await connection.confirm();
+    await connection.write(commandsOf(convertEach(records, context, changeOf), connection.isCluster));
   },
   close: (connection) => connection.close(),
 });
@@ -68,10 +64,13 @@ async function checkRight(connection: Connection, name: string): Promise<void> {
 
 function changeOf({ keySchema, key, valueSchema, value }: SinkRecord): Change {
   if (key === null) throw new DataError('The record has no key. Give it one with the transforms ValueToKey and ExtractField.');
-  const name = argumentOf(messageContent(keySchema, key));
+  return { key: argumentOf(messageContent(keySchema, key)), value: value === null ? null : argumentOf(messageContent(valueSchema, value)) };
+}
+
+/** Equal for equal keys, also if one is text and the other bytes. */
+function identityOf(key: Change['key']): string {
   // Only a text in ASCII is as long as its bytes.
-  const identity = typeof name === 'string' && Buffer.byteLength(name) === name.length ? name : Buffer.from(name).toString('latin1');
-  return { identity, key: name, value: value === null ? null : argumentOf(messageContent(valueSchema, value)) };
+  return typeof key === 'string' && Buffer.byteLength(key) === key.length ? key : Buffer.from(key).toString('latin1');
 }
 
 function argumentOf(content: string | Uint8Array): string | Buffer {
@@ -79,7 +78,10 @@ function argumentOf(content: string | Uint8Array): string | Buffer {
 }
 
 /** Each key occurs once, so the order of the commands does not matter. In a cluster, a command cannot have keys of several slots. */
-function commandsOf(changes: readonly Change[], isCluster: boolean): Command[] {
+function commandsOf(all: readonly Change[], isCluster: boolean): Command[] {
+  const last = new Map<string, Change>();
+  for (const change of all) last.set(identityOf(change.key), change);
+  const changes = last.size === all.length ? all : [...last.values()];
   if (isCluster) return changes.map(({ key, value }) => (value === null ? ['DEL', key] : ['SET', key, value]));
   const set: Command = ['MSET'];
   const deleted: Command = ['DEL'];

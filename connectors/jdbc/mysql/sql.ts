@@ -8,7 +8,7 @@ import { Refusal } from '../dialect.ts';
 import { parseTimestamp, timestampText, type Zone } from '../time.ts';
 
 const NUMBER = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
-const NUMBER_TYPE = /^(?:int[1248]|float[48]|numeric|bool)$/;
+const NUMBER_TYPES = new Set(['int1', 'int2', 'int4', 'int8', 'float4', 'float8', 'numeric', 'bool']);
 /** By the first word of a column's type. Any other is text. */
 const TYPES: readonly (readonly [RegExp, string])[] = [
   [/^(?:(?:tiny|small|medium|big)?int|year|bit)$/, 'int8'],
@@ -41,7 +41,7 @@ export function stringLiteral(text: string): string {
 export function literal(text: Text, type: string, zone: Zone): string {
   if (text === null) return 'NULL';
   if (type === 'bytea') return `X'${Buffer.from(text.slice(2), 'hex').toString('hex')}'`;
-  if (NUMBER_TYPE.test(type)) {
+  if (NUMBER_TYPES.has(type)) {
     const digits = text === 'true' ? '1' : text === 'false' ? '0' : text.trim();
     if (NUMBER.test(digits)) return digits;
     throw new DataError('The value is not a number that MySQL has.');

@@ -1,7 +1,7 @@
 /** Groups the rows of one table into statements, and keeps their order. */
 import { DataError, type SinkRecord, type Value } from 'flotilla/connect';
 import { type Column, quotedName, type Shape, type SinkDialect, type TableName, type Text } from '../dialect.ts';
-import type { Cell, Row } from './rows.ts';
+import { areSame, type Cell, type Row } from './rows.ts';
 import type { SinkConfig } from './settings.ts';
 import { type Columns, needsColumn } from './tables.ts';
 import { placeholderTest, standInFor } from './unavailable.ts';
@@ -100,8 +100,4 @@ export class Statements {
 
 function isSameShape(shape: Shape, next: Shape): boolean {
   return shape.action === next.action && areSame(shape.columns, next.columns) && areSame(shape.key, next.key);
-}
-
-function areSame(a: readonly string[], b: readonly string[]): boolean {
-  return a === b || (a.length === b.length && a.every((name, at) => name === b[at]));
 }

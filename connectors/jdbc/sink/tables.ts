@@ -107,7 +107,9 @@ export class Tables {
     const all = await this.#connection.columnsOf(table);
     if (all === undefined) return undefined;
     const byName = new Map(all.map((column) => [identityOf(column.name), column]));
-    const columns = { all, get: (name: string) => byName.get(identityOf(name)) };
+    // A field is mostly spelled as its column is.
+    const bySpelling = new Map(all.map(({ name }) => [name, byName.get(identityOf(name))]));
+    const columns = { all, get: (name: string) => bySpelling.get(name) ?? byName.get(identityOf(name)) };
     if (this.#known.size >= MAX_KNOWN_TABLES) this.forget();
     this.#known.set(quotedName(table), columns);
     if (this.#seen.size < MAX_KNOWN_TABLES) this.#seen.add(quotedName(table));

@@ -74,26 +74,34 @@ const TYPES: Readonly<Record<Schema['type'], string>> = {
 const NOT_FINITE = new Map<Value, string>(Object.entries({ NAN: 'NaN', POSITIVE_INFINITY: 'Infinity', NEGATIVE_INFINITY: '-Infinity' }));
 /** The types whose arrays have no commas. */
 const DELIMITERS = new Map(Object.entries({ box: ';', geometry: ':', geography: ':' }));
-const NUMBER_TYPE = /^(?:int[248]|float[48]|numeric)$/;
+const NUMBER_TYPES = new Set(['int2', 'int4', 'int8', 'float4', 'float8', 'numeric']);
 const INTEGER = /^-?\d{1,19}$/;
 const WITHOUT_FIELDS = [Uint8Array, Decimal, JsonNumber, Date, Array];
 const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
+/** Two lists of the same length. If a name occurs twice, its last member counts. */
+export interface Fields {
+  readonly names: readonly string[];
+  readonly members: readonly Data[];
+}
+
 /** Returns the fields of a struct or the entries of a map, or undefined for any other value. */
-export function membersOf({ schema, value }: Data): Map<string, Data> | undefined {
+export function fieldsOf({ schema, value }: Data): Fields | undefined {
   if (value instanceof Map)
-    return new Map(
-      [...value].map(([key, each]) => [nameOf({ schema: schema?.keys, value: key }), { schema: schema?.values, value: each }]),
-    );
+    return {
+      names: Array.from(value.keys(), (key) => nameOf({ schema: schema?.keys, value: key })),
+      members: Array.from(value.values(), (each) => ({ schema: schema?.values, value: each })),
+    };
   if (typeof value !== 'object' || value === null || schema?.name === VARIABLE_DECIMAL) return undefined;
-  if (WITHOUT_FIELDS.some((type) => value instanceof type)) return undefined;
-  const [struct, members] = [value as Struct, new Map<string, Data>()];
+  if (Object.getPrototypeOf(value) !== Object.prototype && WITHOUT_FIELDS.some((type) => value instanceof type)) return undefined;
+  const struct = value as Struct;
   if (schema?.fields === undefined)
-    for (const name of Object.keys(struct)) members.set(name, { schema: undefined, value: struct[name] ?? null });
-  for (const field of schema?.fields ?? [])
-    members.set(field.name, { schema: field.schema, value: Object.hasOwn(struct, field.name) ? (struct[field.name] ?? null) : null });
-  return members;
+    return { names: Object.keys(struct), members: Object.values(struct).map((each) => ({ schema: undefined, value: each ?? null })) };
+  return {
+    names: schema.fields.map(({ name }) => name),
+    members: schema.fields.map(({ name, schema }) => ({ schema, value: Object.hasOwn(struct, name) ? (struct[name] ?? null) : null })),
+  };
 }
 
 function nameOf(key: Data): string {
@@ -130,6 +138,11 @@ export function textOf(data: Data, column: ColumnType, zone: Zone): string | nul
   const { schema, value } = data;
   const { type, isArray, decimalMark } = column;
   if (value === null) return null;
+  // Most values are plain numbers and texts.
+  if (schema?.name === undefined && !isArray && decimalMark === undefined) {
+    if (typeof value === 'number' && value !== 0 && NUMBER_TYPES.has(type)) return `${value}`;
+    if (typeof value === 'string' && type === 'text') return stringOf(value);
+  }
   if (isArray && Array.isArray(value)) return arrayText(value, schema?.items, { ...column, isArray: false }, zone);
   if (isArray && (typeof value === 'string' || value instanceof Uint8Array)) return stringOf(value);
   if (type === 'json' || type === 'jsonb') return isJsonText(data) ? stringOf(value) : jsonOf(data);
@@ -141,7 +154,7 @@ export function textOf(data: Data, column: ColumnType, zone: Zone): string | nul
 function bitsText(data: Data, type: string): string | undefined {
   if (typeof data.value === 'boolean' && (type === 'bit' || type === 'varbit')) return data.value ? '1' : '0';
   const bits = type === 'bytea' ? undefined : bitsOf(data);
-  if (bits === undefined || NUMBER_TYPE.test(type)) return bits?.toString();
+  if (bits === undefined || NUMBER_TYPES.has(type)) return bits?.toString();
   return bits.toString(2).padStart(type === 'varbit' ? 0 : (bitLengthOf(data.schema) ?? 0), '0');
 }
 
@@ -150,11 +163,11 @@ function scalarText(data: Data, type: string, zone: Zone): string {
   if (value instanceof Date) return countText(BigInt(value.getTime()), INSTANT, type, zone);
   const digits = digitsOf(data);
   // The original makes an integer column for a logical type that it does not know, and its tables keep working.
-  const counted = NUMBER_TYPE.test(type) ? undefined : COUNTS.get(schema?.name);
+  const counted = NUMBER_TYPES.has(type) ? undefined : COUNTS.get(schema?.name);
   const count = digits ?? (typeof value === 'string' && INTEGER.test(value) ? value : undefined);
   if (counted !== undefined && count !== undefined) return countText(integerOf(count), counted, type, zone);
   if (digits !== undefined) return plainNumberText(digits, type, zone);
-  if (NUMBER_TYPE.test(type) && NOT_FINITE.has(value)) return NOT_FINITE.get(value) as string;
+  if (NUMBER_TYPES.has(type) && NOT_FINITE.has(value)) return NOT_FINITE.get(value) as string;
   if (type === 'bytea') return `\\x${bytesOf(data).toString('hex')}`;
   if (typeof value !== 'string' && !(value instanceof Uint8Array)) return jsonOf(data);
   // Debezium ends these with Z although they have no zone.
@@ -252,13 +265,15 @@ function isJsonText({ schema, value }: Data): boolean {
 /** Numbers keep their digits. Dates and times become ISO 8601, and bytes Base64. */
 function jsonOf(data: Data): string {
   const { schema, value } = data;
+  if (schema === undefined && typeof value === 'number' && Number.isFinite(value) && value !== 0) return `${value}`;
   const digits = digitsOf(data);
   const counted = COUNTS.get(schema?.name);
   if (digits !== undefined && counted !== undefined) return `"${countText(integerOf(digits), counted, 'json')}"`;
   if (digits !== undefined) return /\d$/.test(digits) ? digits : `"${digits}"`;
   if (value instanceof Uint8Array) return `"${bytesOf(data).toString('base64')}"`;
   if (Array.isArray(value)) return `[${value.map((each) => jsonOf({ schema: schema?.items, value: each })).join(',')}]`;
-  const members = membersOf(data);
-  if (members === undefined) return JSON.stringify(value);
+  const fields = fieldsOf(data);
+  if (fields === undefined) return JSON.stringify(value);
+  const members = new Map(fields.members.map((member, at) => [fields.names[at], member]));
   return `{${[...members].map(([name, member]) => `${JSON.stringify(name)}:${jsonOf(member)}`).join(',')}}`;
 }

@@ -41,7 +41,7 @@ export class Partitioner {
     this.#clock = clock;
     this.#zone = zoneOf(config.timezone) ?? UTC;
     this.#needsTime = (kind !== 'default' && kind !== 'field') || config['rotate.interval.ms'] > 0;
-    if (kind === 'default') this.#below = ({ origin }) => `partition=${origin.partition}`;
+    if (kind === 'default') this.#below = byPartition();
     else if (kind === 'field') this.#below = (record) => config['partition.field.name'].map((name) => partOf(record, name)).join('/');
     else if (kind === 'timebased') this.#below = this.#byTime(config['path.format'], config['partition.duration.ms']);
     else this.#below = kind === 'daily' ? this.#byTime(DAILY, DAY_MS) : this.#byTime(`${DAILY}/'hour'=HH`, 3_600_000);
@@ -130,6 +130,15 @@ export class Partitioner {
     const ms = Date.parse(`${day}T${time}${offset?.toUpperCase().replace(/^(.\d\d):?(\d\d)?$/, (_, h, m) => `${h}:${m ?? '00'}`) ?? 'Z'}`);
     return offset === undefined && !Number.isNaN(ms) ? instantOf(this.#zone, ms) : ms;
   }
+}
+
+/** Neighbours get the same string, which is quick to compare. */
+function byPartition(): (record: SinkRecord) => string {
+  let last = { partition: -1, text: '' };
+  return ({ origin: { partition } }) => {
+    if (partition !== last.partition) last = { partition, text: `partition=${partition}` };
+    return last.text;
+  };
 }
 
 function modulo(count: number, by: number): number {

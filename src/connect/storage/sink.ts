@@ -4,7 +4,7 @@ import type { Held, SinkContext, SinkPartition } from '../api/connector.ts';
 import { DataError } from '../api/errors.ts';
 import type { FileStore } from '../api/file-store.ts';
 import { convertEach, IGNORED_TOMBSTONE } from '../api/messages.ts';
-import type { Data, SinkRecord } from '../api/record.ts';
+import type { Schema, SinkRecord } from '../api/record.ts';
 import { Envelopes } from './envelope.ts';
 import type { FileFormat } from './formats/format.ts';
 import { type OffsetRange, Offsets, routingOf } from './mark.ts';
@@ -158,7 +158,7 @@ export class StorageSink {
     const { offset } = record.origin;
     const given = this.#config['store.envelope'] ? partition.envelopes.wrap(record) : { schema: record.valueSchema, value: record.value };
     const schema = format.schemaOf(given);
-    const kept = series.open !== undefined && timeMs < series.open.endTimeMs && this.#takes(series.open, { ...given, schema });
+    const kept = series.open !== undefined && timeMs < series.open.endTimeMs && this.#takes(series.open, schema);
     const writer = kept && series.open ? series.open.writer : format.writerOf(schema);
     const own = kept && given.schema !== undefined ? series.open?.schema : undefined;
     const isOlder = own !== undefined && schema !== undefined && !isSameSchema(own, schema);
@@ -185,7 +185,7 @@ export class StorageSink {
     return file;
   }
 
-  #takes({ schema: own }: OpenFile, { schema }: Data): boolean {
+  #takes({ schema: own }: OpenFile, schema: Schema | undefined): boolean {
     if (own === undefined || schema === undefined || own === schema) return own === schema;
     return isSameSchema(own, schema) || (this.#config['schema.compatibility'] !== 'NONE' && fitsInto(schema, own));
   }

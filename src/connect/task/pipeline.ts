@@ -7,6 +7,7 @@ import type { ConnectRecord, Data, Header, SinkRecord, SourceRecord } from '../a
 import { safeCauseOf, withSafeCause } from '../api/safe-cause.ts';
 import { classOf } from '../config/plugins.ts';
 import type { Part } from '../config/resolve.ts';
+import { converters as builtIn } from '../converters/index.ts';
 import { type Attempt, isOutdated, systemOf, waitOut } from './attempt.ts';
 import { isFaultOfRecord } from './blame.ts';
 
@@ -34,6 +35,8 @@ type Eventually<Result> = Result | Promise<Result>;
 const NO_HEADERS: readonly never[] = Object.freeze([]);
 
 export class Pipeline {
+  /** Whether {@link readEarly} may be called. A user's converter may count on seeing each record once. */
+  readonly canReadEarly: boolean;
   readonly #attempt: Attempt;
   readonly #converters: Readonly<Record<Part, Converter>>;
   readonly #stages: Readonly<Record<Part, Stage>>;
@@ -50,6 +53,7 @@ export class Pipeline {
       className: classOf(resolved.converters[part].plugin),
       title: `The ${part} converter`,
     });
+    this.canReadEarly = Object.values(resolved.converters).every(({ plugin }) => builtIn.includes(plugin));
     this.#attempt = attempt;
     this.#converters = converters;
     this.#stages = { key: stageOf('key'), value: stageOf('value'), header: stageOf('header') };
@@ -82,6 +86,31 @@ export class Pipeline {
     const key = this.#converters.key.read(topic, stored.key, stored.headers);
     if (key instanceof Promise) return key.then((each) => this.#readValue(topic, partition, stored, each));
     return this.#readValue(topic, partition, stored, key);
+  }
+
+  /**
+   * Runs only the converters, and leaves {@link stage} as it is. Pass the result to {@link transformed}. Returns undefined if a converter
+   * has to wait. Then, and after an error, the record needs {@link fromBytes}.
+   */
+  readEarly(topic: string, partition: number, stored: StoredRecord): SinkRecord | undefined {
+    const key = atOnce(this.#converters.key.read(topic, stored.key, stored.headers));
+    const value = key && atOnce(this.#converters.value.read(topic, stored.value, stored.headers));
+    if (key === undefined || value === undefined) return undefined;
+    if (stored.headers.length === 0) return sinkRecordOf(topic, partition, stored, key, value, NO_HEADERS);
+    const headers: Header[] = [];
+    for (const header of stored.headers) {
+      const data = atOnce(this.#converters.header.read(topic, header.value));
+      if (data === undefined) return undefined;
+      headers.push({ key: header.key, ...data });
+    }
+    return sinkRecordOf(topic, partition, stored, key, value, headers);
+  }
+
+  /** The second half of {@link fromBytes}. */
+  transformed(read: SinkRecord): Eventually<SinkRecord | null> {
+    if (this.#steps.length === 0) return read;
+    const record = this.#transform(read, 0);
+    return record instanceof Promise ? record.then((each) => withOrigin(each, read)) : withOrigin(record, read);
   }
 
   /** The stage that ran last. */
@@ -172,34 +201,36 @@ export class Pipeline {
   }
 
   #readHeaders(topic: string, partition: number, stored: StoredRecord, key: Data, value: Data): Eventually<SinkRecord | null> {
-    if (stored.headers.length === 0) return this.#finish(topic, partition, stored, key, value, NO_HEADERS);
+    if (stored.headers.length === 0) return this.transformed(sinkRecordOf(topic, partition, stored, key, value, NO_HEADERS));
     this.#stage = this.#stages.header;
     const values = stored.headers.map((header) => this.#converters.header.read(topic, header.value));
     const finish = (all: readonly Data[]) => {
       const headers = stored.headers.map((header, at) => ({ key: header.key, ...(all[at] as Data) }));
-      return this.#finish(topic, partition, stored, key, value, headers);
+      return this.transformed(sinkRecordOf(topic, partition, stored, key, value, headers));
     };
     return values.some((each) => each instanceof Promise) ? Promise.all(values).then(finish) : finish(values as Data[]);
   }
+}
 
-  #finish(topic: string, partition: number, { offset, timestamp }: StoredRecord, key: Data, value: Data, headers: readonly Header[]) {
-    const origin = { topic, partition, offset };
-    const read = {
-      topic,
-      partition,
-      offset,
-      timestamp,
-      keySchema: key.schema,
-      key: key.value,
-      valueSchema: value.schema,
-      value: value.value,
-      headers,
-      origin,
-    };
-    if (this.#steps.length === 0) return read;
-    const record = this.#transform(read, 0);
-    return record instanceof Promise ? record.then((each) => withOrigin(each, read)) : withOrigin(record, read);
-  }
+function sinkRecordOf(topic: string, partition: number, stored: StoredRecord, key: Data, value: Data, headers: readonly Header[]) {
+  const { offset, timestamp } = stored;
+  return {
+    topic,
+    partition,
+    offset,
+    timestamp,
+    keySchema: key.schema,
+    key: key.value,
+    valueSchema: value.schema,
+    value: value.value,
+    headers,
+    origin: { topic, partition, offset },
+  };
+}
+
+/** Gives up a result that is not there yet. */
+function atOnce(data: Eventually<Data>): Data | undefined {
+  return data instanceof Promise ? void data.catch(() => {}) : data;
 }
 
 function isConstant(headers: readonly Header[]): boolean {

@@ -19,6 +19,7 @@ import { DeadLetters } from './dead-letters.ts';
 import { isDiscarded } from './discarded.ts';
 import { HeldRecords } from './held-records.ts';
 import { Pipeline } from './pipeline.ts';
+import { ReadAhead, sizeOf } from './read-ahead.ts';
 import { SinkLosses } from './sink-losses.ts';
 import { missingOf, missingWarning, NO_MATCH, topicsOf } from './sink-topics.ts';
 import { aborted } from './waits.ts';
@@ -29,6 +30,8 @@ const MAX_BACKLOG_BYTES = 2 << 20;
 const MIN_WEIGHT = 1 << 10;
 /** A write ends at this size whatever the batch size, so that large records do not fill the memory. */
 const MAX_WRITE_BYTES = 8 << 20;
+/** How many records are converted during a flush. */
+const MAX_AHEAD_OF_FLUSH = 20_000;
 /** How often `topics.regex` is matched against the cluster's topics. */
 const MATCH_MS = 5_000;
 /** How often a sink that holds records is flushed. */
@@ -84,9 +87,10 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
   const lag = () => subscription.lag + writer.unwritten + writer.held.count;
   progress.lag = lag;
   const backlog = new Backlog<ReceivedBatch>(MAX_BACKLOG_BYTES);
+  const ahead = writer.newReadAhead();
   const done = new AbortController();
   const release = stopping.aborted ? backlog.end() : onAbort(stopping, () => backlog.end());
-  const reading = Promise.race([receive(subscription, backlog, writer), watchTopics(attempt, sink, topics, done.signal)]);
+  const reading = Promise.race([receive(subscription, backlog, writer, ahead), watchTopics(attempt, sink, topics, done.signal)]);
   reading.catch(() => {}).finally(() => backlog.end());
   try {
     while (!backlog.isDone) {
@@ -108,9 +112,10 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
   }
 }
 
-async function receive(subscription: Subscription<ReceivedRecord>, backlog: Backlog<ReceivedBatch>, writer: SinkWriter): Promise<void> {
+async function receive(subscription: Subscription<ReceivedRecord>, backlog: Backlog<ReceivedBatch>, writer: SinkWriter, ahead: ReadAhead) {
   for await (const batch of subscription.batches()) {
     writer.unwritten += batch.header.recordCount;
+    ahead.add(batch);
     if (!(await backlog.add(batch, Math.max(MIN_WEIGHT, batch.bytes.length)))) return;
   }
 }
@@ -150,12 +155,14 @@ class SinkWriter {
   readonly #context: SinkContext<ConfigOf<Settings>>;
   readonly #deadLetters: DeadLetters;
   readonly #batchSize: number;
+  #ahead: ReadAhead;
   #opening: Promise<unknown> | undefined;
   #state: unknown;
   /** The next write. */
   #records: SinkRecord[] = [];
-  /** The stored form of each of those records. Most sinks never ask for one, so the map is built on demand. */
-  #stored: [SinkRecord['origin'], StoredRecord][] = [];
+  /** The origin and the stored form of each of those records. Most sinks never ask for one, so the map is built on demand. */
+  #origins: SinkRecord['origin'][] = [];
+  #stored: StoredRecord[] = [];
   #storedByOrigin: Map<SinkRecord['origin'], StoredRecord> | undefined;
   /** A sink that retries a write may reject a record again. */
   readonly #rejected = new Set<StoredRecord>();
@@ -189,6 +196,14 @@ class SinkWriter {
     this.#deadLetters = new DeadLetters(attempt, this.losses, (origin) => this.held.topicIdOf(origin));
     const limits = [this.#plugin.batchSize?.(config), sink?.['consumer.override.max.poll.records']].filter((each) => each !== undefined);
     this.#batchSize = limits.length === 0 ? DEFAULT_BATCH_SIZE : Math.max(1, Math.min(...limits));
+    this.#ahead = this.newReadAhead();
+  }
+
+  /** Call it for each subscription. A sink with `flush` waits only there, so it has use for more than one write. */
+  newReadAhead(): ReadAhead {
+    const maxRecords = this.#plugin.flush === undefined ? this.#batchSize : Math.max(this.#batchSize, MAX_AHEAD_OF_FLUSH);
+    this.#ahead = new ReadAhead(this.#pipeline, this.#attempt.environment, maxRecords);
+    return this.#ahead;
   }
 
   async open(): Promise<void> {
@@ -208,6 +223,7 @@ class SinkWriter {
     for (const batch of batches) {
       if (batch.revoked) this.unwritten -= batch.header.recordCount;
       else await this.#convert(batch);
+      this.#ahead.drop();
     }
     await this.#flush();
   }
@@ -228,7 +244,8 @@ class SinkWriter {
 
   async #answer<Result>(verb: string, call: Result | Promise<Result>, signal: AbortSignal): Promise<Result> {
     const { stall } = this.#attempt.progress;
-    const result = await stall.during(`The sink's call to ${verb} does not return.`, abortable(Promise.resolve(call), signal));
+    const answer = this.#ahead.during(abortable(Promise.resolve(call), signal));
+    const result = await stall.during(`The sink's call to ${verb} does not return.`, answer);
     stall.moved();
     return result;
   }
@@ -241,21 +258,23 @@ class SinkWriter {
     const { topic, partition } = batch;
     this.held.watch(batch);
     this.#current = { batch, written: undefined };
-    for (const stored of batch.records) {
+    for (const stored of this.#ahead.open(batch)) {
       if (this.#bytes >= MAX_WRITE_BYTES) await this.#flush(stored.offset);
       else if (this.#records.length >= this.#batchSize)
         await (this.#plugin.flush === undefined || this.#attempt.stopping.aborted ? this.#flush(stored.offset) : this.#write());
+      const read = this.#ahead.take();
       let record: SinkRecord | null | Promise<SinkRecord | null>;
       try {
-        record = this.#pipeline.fromBytes(topic, partition, stored);
+        record = read === undefined ? this.#pipeline.fromBytes(topic, partition, stored) : this.#pipeline.transformed(read);
         if (record instanceof Promise) record = await record;
       } catch (error) {
         record = await this.#recover(batch, stored, error);
       }
-      this.#bytes += (stored.key?.length ?? 0) + (stored.value?.length ?? 0);
+      this.#bytes += sizeOf(stored);
       if (record === null) continue;
       this.#records.push(record);
-      this.#stored.push([record.origin, stored]);
+      this.#origins.push(record.origin);
+      this.#stored.push(stored);
     }
     this.#converted.push(batch);
     this.#current = undefined;
@@ -276,7 +295,7 @@ class SinkWriter {
     if (this.#isStale()) throw new OutageError('A partition has moved to another task.');
     if (this.#records.length > 0) await this.#answer('write', this.#plugin.write(this.#records, this.#context, this.#state), signal);
     this.#taken += this.#records.length - this.#rejected.size;
-    [this.#records, this.#stored, this.#storedByOrigin] = [[], [], undefined];
+    [this.#records, this.#origins, this.#stored, this.#storedByOrigin] = [[], [], [], undefined];
     this.#rejected.clear();
   }
 
@@ -318,7 +337,9 @@ class SinkWriter {
   }
 
   #storedOf(origin: SinkRecord['origin'], deed: string): StoredRecord {
-    this.#storedByOrigin ??= new Map(this.#stored);
+    // A storage sink asks for the last record of each write.
+    if (origin !== undefined && origin === this.#origins.at(-1)) return this.#stored.at(-1) as StoredRecord;
+    this.#storedByOrigin ??= new Map(this.#stored.map((each, at) => [this.#origins[at] as SinkRecord['origin'], each]));
     const stored = this.#storedByOrigin.get(origin);
     if (stored === undefined) throw new ConnectorError(`The sink ${deed} a record that is not in the batch that it is writing.`);
     return stored;
