@@ -15,6 +15,7 @@ export interface InstanceOptions {
   readonly memory?: string;
   readonly sessionTimeout?: string;
   readonly repartitions?: boolean;
+  readonly concurrency?: number;
   /** It reports when it has seen this many records. With 0, it reports when all its tasks run. */
   readonly records: number;
 }

@@ -3,8 +3,8 @@ import type * as Sdk from '../../src/client/index.ts';
 import type * as Streams from '../../src/streams/index.ts';
 
 export const LOADS = ['filter-map', 'count', 'window', 'join'] as const;
-/** `state` keeps each order in a table, under its id. */
-export type Load = (typeof LOADS)[number] | 'state';
+/** `state` keeps each order in a table, under its id. `async` makes a call for each order. */
+export type Load = (typeof LOADS)[number] | 'state' | 'async';
 export const USERS = 100_000;
 export const PARTITIONS = 4;
 
@@ -15,21 +15,30 @@ export function orderOf(id: number): Order {
   return { id, user, product, amount: id % 1000, currency: 'EUR', note: 'leave it at the front door' };
 }
 
+/** Stands for a service that answers after 2 ms. */
+export function priced(order: Order): Promise<Order & { cents: number }> {
+  return new Promise((resolve) => setTimeout(() => resolve({ ...order, cents: order.amount * 100 }), 2));
+}
+
 interface LoadOptions {
   readonly load: Load;
   readonly name: string;
   readonly input: string;
   /** True if the orders first get other users as their keys. */
   readonly repartitions?: boolean;
+  /** Of `async`. */
+  readonly concurrency?: number;
 }
 
 /** Every load parses every order, and calls `seen` for it. It writes to `NAME-out`. */
-export function defineLoad(sdk: typeof Sdk, streams: typeof Streams, { load, name, input, repartitions }: LoadOptions, seen: () => void) {
+export function defineLoad(sdk: typeof Sdk, streams: typeof Streams, options: LoadOptions, seen: () => void) {
+  const { load, name, input, repartitions, concurrency } = options;
   const { defineTopic, json, string } = sdk;
   const key = string();
   const out = defineTopic(`${name}-out`, { key, value: json() });
   return streams.defineStreams(name, (from) => {
     const read = from.stream(defineTopic(input, { key, value: json<Order>() }));
+    if (load === 'async') return void read.mapAsync('price', priced, { concurrency }).peek(seen).to(out);
     const orders = (repartitions ? read.selectKey(({ id }) => `user-${id % USERS}`).repartition('moved') : read).peek(seen);
     // A checkout without watermarks would otherwise drop most orders, and so do less work.
     const grace = repartitions ? '1h' : '5s';

@@ -8,7 +8,9 @@
  *   --only state       memory with ten times as much state as the budget, and the rate of restoring that state
  *   --only delay       what the merge by watermarks adds to a result's delay
  *   --only backlog     memory with ten times the backlog, and with frozen tasks before a merge
- *   --beside FOLDER    `rates` compares with this checkout instead of Kafka Streams, also behind a repartition
+ *   --only async       `mapAsync` with calls of 2 ms, beside a plain loop with the same concurrency
+ *   --concurrency LIST of `async` (default 16,64,256)
+ *   --beside FOLDER    `rates` compares with this checkout instead of Kafka Streams, also behind a repartition. `async` runs it too.
  *   --loads LIST       of `rates`: filter-map, count, window, join (default: all)
  *   --records N        records of each load (default 2,000,000)
  *   --systems A,B      for `rates`: flotilla, kafka (default both)
@@ -26,6 +28,7 @@ import { chosen, Figures, median } from '../figures.ts';
 import { startFlotilla } from '../peers/flotilla.ts';
 import { runKafkaStreams } from '../peers/kafka-streams.ts';
 import { pause } from '../processes.ts';
+import { noteAsync } from './async-calls.ts';
 import { noteDelay, noteMemory, noteRatesBeside } from './event-time.ts';
 import type { InstanceResult } from './instance.ts';
 import { Instances } from './instances.ts';
@@ -42,6 +45,7 @@ const { values } = parseArgs({
     systems: text,
     code: text,
     beside: text,
+    concurrency: { type: 'string', default: '16,64,256' },
     profile: text,
     'node-flags': text,
     smoke: flag,
@@ -49,8 +53,9 @@ const { values } = parseArgs({
   },
 });
 const records = numberFlag('records', values.records ?? (values.smoke ? '20000' : '2000000'), 2);
-const scenarios = chosen(values.only, ['rates', 'start', 'kill', 'state', 'delay', 'backlog']);
+const scenarios = chosen(values.only, ['rates', 'start', 'kill', 'state', 'delay', 'backlog', 'async']);
 const systems = chosen(values.systems, ['flotilla', 'kafka']);
+const concurrencies = values.concurrency.split(',').map((each) => Math.ceil(numberFlag('concurrency', each, 1)));
 const figures = new Figures(values.json);
 const BUDGET_MIB = 32;
 
@@ -69,6 +74,7 @@ await runBenchmark(async () => {
   if (scenarios.has('state')) await noteState();
   if (scenarios.has('delay')) await noteDelay(bench);
   if (scenarios.has('backlog')) await noteMemory(bench);
+  if (scenarios.has('async')) await noteAsync(bench, concurrencies, values.beside);
   figures.end();
 });
 

@@ -266,6 +266,20 @@ describe('async calls', () => {
     await driver.settled();
     expect([pairs(driver.read(dead)), pairs(driver.read(out))]).toEqual([['a="1"', 'b="2"'], ['c=30']]);
   });
+
+  test('that answer after their timeout give no result, and free no second place', async () => {
+    const { driver, calls, started } = calling(1, { onError: { deadLetter: 'dead' } });
+    driver.send(numbers, at(0, 'a', 1), at(0, 'b', 2), at(0, 'a', 3));
+    await started();
+    driver.advanceClock(100);
+    calls.get(1)!.resolve(10);
+    expect([await started(), calls.get(1)!.signal.reason.code]).toEqual([[1, 2], 'REQUEST_TIMED_OUT']);
+    calls.get(2)!.resolve(20);
+    await started();
+    calls.get(3)!.resolve(30);
+    await driver.settled();
+    expect([pairs(driver.read(dead)), pairs(driver.read(out))]).toEqual([['a="1"'], ['b=20', 'a=30']]);
+  });
 });
 
 describe('a policy', () => {

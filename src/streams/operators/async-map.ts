@@ -5,8 +5,9 @@
  * records that were waiting are called again. A record that is done before the next commit never reaches the changelog. The section
  * `w` has the watermark of each waiting record in decimal, if the task uses watermarks.
  */
-import { abortable, onAbort } from '../../base/abort.ts';
+import { abortError, onAbort } from '../../base/abort.ts';
 import { must } from '../../base/assert.ts';
+import type { Scheduler, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { computedKeys, type KeyFormat } from '../state/keys.ts';
 import type { Counter, Section } from '../state/store.ts';
@@ -23,35 +24,63 @@ export interface AsyncShape {
   call(value: unknown, key: unknown, signal: AbortSignal): unknown;
 }
 
+type Outcome = { readonly value: unknown } | { readonly error: unknown };
+
 interface Call {
+  readonly number: number;
+  /** That of its key. */
+  readonly id: string | undefined;
   readonly item: Item;
   readonly watermark: number;
-  outcome: { readonly value: unknown } | { readonly error: unknown } | undefined;
+  /** The next call of its key. */
+  follower: Call | undefined;
+  /** Set while it runs. */
+  running: { readonly stop: AbortController; readonly timer: Timer } | undefined;
+  outcome: Outcome | undefined;
 }
 
 /** While one call is slow, this many times the concurrency can finish behind it. */
 const PENDING_PER_CALL = 8;
 const texts: Codec<string> = { encode: (text) => text, decode: (text) => text };
 
-/** Limits the calls of one node in all tasks of an instance. Waiters get their turns in order. */
+/** Limits the calls of one node in all tasks of an instance. Waiters get their turns in order, and never inside a task's work. */
 class Semaphore {
+  readonly #scheduler: Scheduler;
   #free: number;
-  readonly #waiting = new Set<() => void>();
+  /** The oldest waiters, in reverse. */
+  #first: (() => void)[] = [];
+  #later: (() => void)[] = [];
+  #isScheduled = false;
 
-  constructor(permits: number) {
+  constructor(permits: number, scheduler: Scheduler) {
     this.#free = permits;
+    this.#scheduler = scheduler;
   }
 
-  async acquire(): Promise<void> {
-    if (this.#free > 0) this.#free--;
-    else await new Promise<void>((resolve) => this.#waiting.add(resolve));
+  acquire(start: () => void): void {
+    this.#later.push(start);
+    this.#schedule();
   }
 
   release(): void {
-    const [next] = this.#waiting;
-    if (next === undefined) this.#free++;
-    else if (this.#waiting.delete(next)) next();
+    this.#free++;
+    this.#schedule();
   }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#free === 0) return;
+    this.#isScheduled = true;
+    this.#scheduler.soon(this.#admit);
+  }
+
+  readonly #admit = (): void => {
+    while (this.#free > 0 && this.#first.length + this.#later.length > 0) {
+      if (this.#first.length === 0) [this.#first, this.#later] = [this.#later.reverse(), this.#first];
+      this.#free--;
+      this.#first.pop()?.();
+    }
+    this.#isScheduled = false;
+  };
 }
 
 export class AsyncMap implements Operator {
@@ -66,8 +95,9 @@ export class AsyncMap implements Operator {
   readonly #tail: Counter;
   readonly #calls = new Map<number, Call>();
   /** The last call of each key that has one pending. */
-  readonly #lastCalls = new Map<string, Promise<void>>();
+  readonly #lastCalls = new Map<string, Call>();
   readonly #semaphore: Semaphore;
+  #isWaking = false;
 
   constructor(step: Step, shape: AsyncShape) {
     const oldestWatermark = () => this.#calls.get(this.#head.value)?.watermark;
@@ -79,7 +109,10 @@ export class AsyncMap implements Operator {
     this.#watermarks = step.usesWatermarks ? step.store.section('w', texts) : undefined;
     this.#head = step.store.counter('head');
     this.#tail = step.store.counter('tail');
-    this.#semaphore = step.shared(() => new Semaphore(shape.concurrency));
+    this.#semaphore = step.shared(() => new Semaphore(shape.concurrency, step.environment));
+    onAbort(step.signal, () => {
+      for (const call of this.#calls.values()) this.#interrupt(call, abortError(step.signal), step.signal.reason);
+    });
     for (let number = this.#head.value; number < this.#tail.value; number++) {
       const item = this.#items.decode(must(this.#waiting.get(String(number)), 'a waiting record is stored', number));
       this.#begin(number, item, Number(this.#watermarks?.get(String(number)) ?? -1));
@@ -117,38 +150,59 @@ export class AsyncMap implements Operator {
   }
 
   #begin(number: number, item: Item, watermark: number): void {
-    const call: Call = { item, watermark, outcome: undefined };
     const id = item.id ?? (item.key === null ? undefined : computedKeys.idOf(item.key));
+    const call: Call = { number, id, item, watermark, follower: undefined, running: undefined, outcome: undefined };
     this.#calls.set(number, call);
     this.calls.pending++;
-    const done = this.#run(call, id === undefined ? undefined : this.#lastCalls.get(id)).then(() => {
-      if (id !== undefined && this.#lastCalls.get(id) === done) this.#lastCalls.delete(id);
-      this.#step.wake();
-    });
-    if (id !== undefined) this.#lastCalls.set(id, done);
+    const previous = id === undefined ? undefined : this.#lastCalls.get(id);
+    if (id !== undefined) this.#lastCalls.set(id, call);
+    if (previous === undefined) this.#semaphore.acquire(() => this.#run(call));
+    else previous.follower = call;
   }
 
-  async #run(call: Call, previous: Promise<void> | undefined): Promise<void> {
+  #run(call: Call): void {
     const { environment, signal } = this.#step;
     const { timeoutMs } = this.#shape;
-    await previous;
-    await this.#semaphore.acquire();
-    if (signal.aborted) return this.#semaphore.release();
-    const stop = new AbortController();
-    const release = onAbort(signal, () => stop.abort(signal.reason));
-    const timer = environment.after(timeoutMs, () =>
-      stop.abort(new FlotillaError('REQUEST_TIMED_OUT', `The call took longer than its timeout of ${timeoutMs} ms.`)),
-    );
-    try {
-      call.outcome = {
-        value: await abortable(Promise.resolve(this.#shape.call(call.item.value, call.item.key, stop.signal)), stop.signal),
-      };
-    } catch (error) {
-      call.outcome = { error };
-    } finally {
-      timer.cancel();
-      release();
+    if (signal.aborted) {
       this.#semaphore.release();
+      return;
     }
+    const stop = new AbortController();
+    const timer = environment.after(timeoutMs, () =>
+      this.#interrupt(call, new FlotillaError('REQUEST_TIMED_OUT', `The call took longer than its timeout of ${timeoutMs} ms.`)),
+    );
+    call.running = { stop, timer };
+    try {
+      Promise.resolve(this.#shape.call(call.item.value, call.item.key, stop.signal)).then(
+        (value) => this.#end(call, { value }),
+        (error: unknown) => this.#end(call, { error }),
+      );
+    } catch (error) {
+      this.#end(call, { error });
+    }
+  }
+
+  #interrupt(call: Call, error: FlotillaError, reason: unknown = error): void {
+    call.running?.stop.abort(reason);
+    this.#end(call, { error });
+  }
+
+  /** Does nothing unless the call runs, so an answer after the timeout does not count. */
+  #end(call: Call, outcome: Outcome): void {
+    const { running, follower, id } = call;
+    if (running === undefined) return;
+    running.timer.cancel();
+    call.running = undefined;
+    call.outcome = outcome;
+    this.#semaphore.release();
+    if (follower !== undefined) this.#semaphore.acquire(() => this.#run(follower));
+    else if (id !== undefined) this.#lastCalls.delete(id);
+    // Results go on in order, so only the oldest gives the task work. One turn of the task serves all that end together.
+    if (call.number !== this.#head.value || this.#isWaking) return;
+    this.#isWaking = true;
+    this.#step.environment.nextTurn(() => {
+      this.#isWaking = false;
+      this.#step.wake();
+    });
   }
 }
