@@ -40,6 +40,7 @@ export type Message =
 
 /** PostgreSQL counts from the year 2000. */
 const EPOCH_US = 946_684_800_000_000;
+const MAX_SLICED_BYTES = 1 << 10;
 const [NULL, UNCHANGED, TEXT, NEW] = Buffer.from('nutN');
 
 class Reader {
@@ -90,13 +91,23 @@ class Reader {
 
   tuple(): Tuple {
     const tuple: (string | null | undefined)[] = [];
+    const letters = this.#data.length <= MAX_SLICED_BYTES ? this.#data.toString('latin1') : undefined;
     for (let left = this.uint16(); left > 0; left--) {
       const form = this.byte();
-      if (form === TEXT) tuple.push(this.#data.toString('utf8', this.skip(this.uint32()), this.#at));
+      if (form === TEXT) tuple.push(this.#text(letters));
       else if (form === NULL || form === UNCHANGED) tuple.push(form === NULL ? null : undefined);
       else throw new RangeError(`A column has the unknown form ${form}.`);
     }
     return tuple;
+  }
+
+  /** `letters` has a character for each byte of the message. For a short text in ASCII, a slice of it costs less than decoding. */
+  #text(letters: string | undefined): string {
+    const [data, start] = [this.#data, this.skip(this.uint32())];
+    const end = this.#at;
+    let at = start;
+    if (letters !== undefined) while (at < end && (data[at] as number) < 0x80) at++;
+    return at === end && letters !== undefined ? letters.slice(start, end) : data.toString('utf8', start, end);
   }
 }
 

@@ -2,6 +2,7 @@
  * Records that wait for their transaction. Their keys and values lie in slabs that are used again. As objects they would outlive
  * several collections of the young generation, and each new buffer would bring the next full collection nearer.
  */
+import { concat } from './bytes.ts';
 
 /** Every platform has it, but the types of pure code do not. */
 declare const TextEncoder: new () => {
@@ -12,14 +13,25 @@ declare const TextEncoder: new () => {
 type Data = Uint8Array | string | null;
 type Headers = readonly { readonly key: string; readonly value: Data }[];
 
+/** A text whose start is the same in many records, and is encoded already. */
+export class PrefixedText {
+  readonly prefix: Uint8Array;
+  readonly rest: string;
+
+  constructor(prefix: Uint8Array, rest: string) {
+    this.prefix = prefix;
+    this.rest = rest;
+  }
+}
+
 /** A string is packed as its UTF-8. */
 export interface RecordToPack {
   readonly topic: string;
   readonly partition?: number | undefined;
   readonly timestamp?: number | Date | undefined;
   readonly headers: Headers;
-  readonly key: Data;
-  readonly value: Data;
+  readonly key: Data | PrefixedText;
+  readonly value: Data | PrefixedText;
 }
 
 export type PackedRecord<Given extends RecordToPack> = Pick<Given, 'topic' | 'partition' | 'timestamp' | 'headers'> & {
@@ -124,8 +136,8 @@ export class PackedRecords<Given extends RecordToPack = RecordToPack> implements
       yield { topic, key: next(), value: next(), headers, timestamp: this.#timestamps[index++], partition } as PackedRecord<Given>;
   }
 
-  #pack(data: Data): void {
-    const length = data === null ? NULL : this.#copy(data);
+  #pack(data: Data | PrefixedText): void {
+    const length = data === null ? NULL : data instanceof PrefixedText ? this.#copyPrefixed(data) : this.#copy(data);
     this.#lengths.push(length);
     this.#memory.used += Math.max(0, length);
     this.weight += Math.max(0, length);
@@ -143,6 +155,14 @@ export class PackedRecords<Given extends RecordToPack = RecordToPack> implements
     const { read, written } = encoder.encodeInto(data, new Uint8Array(memory.current.buffer, memory.used));
     // It does not fit if enough characters take more than one byte.
     return read === data.length ? written : this.#copy(encoder.encode(data));
+  }
+
+  #copyPrefixed({ prefix, rest }: PrefixedText): number {
+    const memory = this.#memory;
+    if (memory.used + prefix.length + rest.length > memory.current.length) this.#advance(prefix.length + rest.length);
+    memory.current.set(prefix, memory.used);
+    const { read, written } = encoder.encodeInto(rest, new Uint8Array(memory.current.buffer, memory.used + prefix.length));
+    return read === rest.length ? prefix.length + written : this.#copy(concat([prefix, encoder.encode(rest)]));
   }
 
   #advance(bytes: number): void {

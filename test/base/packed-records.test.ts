@@ -1,9 +1,11 @@
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { PackedRecords, Slabs } from '../../src/base/packed-records.ts';
+import { PackedRecords, PrefixedText, Slabs } from '../../src/base/packed-records.ts';
 import { SEED } from '../seeds.ts';
 
-const data = fc.oneof(fc.constant(null), fc.uint8Array(), fc.string(), fc.string({ unit: 'binary' }), fc.constant('half a pair: \ud83d'));
+const text = fc.oneof(fc.string(), fc.string({ unit: 'binary' }), fc.constant('half a pair: \ud83d'));
+const prefixed = fc.tuple(fc.uint8Array(), text).map(([prefix, rest]) => new PrefixedText(prefix, rest));
+const data = fc.oneof(fc.constant(null), fc.uint8Array(), text, prefixed);
 const record = fc.record({
   topic: fc.constantFrom('a', 'b'),
   partition: fc.constantFrom(undefined, 1),
@@ -12,7 +14,11 @@ const record = fc.record({
   key: data,
   value: data,
 });
-const bytesOf = (given: Uint8Array | string | null) => (typeof given === 'string' ? new TextEncoder().encode(given) : given);
+
+function bytesOf(given: Uint8Array | string | PrefixedText | null): Uint8Array | null {
+  if (given instanceof PrefixedText) return Uint8Array.of(...given.prefix, ...new TextEncoder().encode(given.rest));
+  return typeof given === 'string' ? new TextEncoder().encode(given) : given;
+}
 
 test('records come back as they were added, also while the slabs of earlier batches are used again', () => {
   const step = fc.record({ records: fc.array(record, { maxLength: 4 }), stored: fc.nat(2) });

@@ -1,6 +1,8 @@
 /** Takes one record through the converters and the transforms. It makes no promise for a record unless one of them does. */
 import { sentenceOf } from '../../base/errors.ts';
+import type { PrefixedText } from '../../base/packed-records.ts';
 import type { RecordToSend, Record as StoredRecord } from '../../client/index.ts';
+import { utf8Bytes } from '../../values/primitives.ts';
 import { ConnectorError, DataError, isOutage } from '../api/errors.ts';
 import type { Converter, ConverterContext, Transform } from '../api/plugin.ts';
 import type { ConnectRecord, Data, Header, SinkRecord, SourceRecord } from '../api/record.ts';
@@ -8,6 +10,7 @@ import { safeCauseOf, withSafeCause } from '../api/safe-cause.ts';
 import { classOf } from '../config/plugins.ts';
 import type { Part } from '../config/resolve.ts';
 import { converters as builtIn } from '../converters/index.ts';
+import { JsonConverter } from '../converters/json/converter.ts';
 import { type Attempt, isOutdated, systemOf, waitOut } from './attempt.ts';
 import { isFaultOfRecord } from './blame.ts';
 
@@ -25,10 +28,13 @@ export interface Failure extends Stage {
   readonly isTolerated?: boolean;
 }
 
-export interface Outgoing extends RecordToSend {
+type Written = Uint8Array | string | null;
+
+export interface Outgoing extends Pick<RecordToSend, 'partition' | 'timestamp'> {
   readonly topic: string;
-  readonly key: Uint8Array | string | null;
-  readonly headers: readonly { readonly key: string; readonly value: Uint8Array | string | null }[];
+  readonly key: Written | PrefixedText;
+  readonly value: Written | PrefixedText;
+  readonly headers: readonly { readonly key: string; readonly value: Written }[];
 }
 
 type Eventually<Result> = Result | Promise<Result>;
@@ -162,14 +168,14 @@ export class Pipeline {
 
   #write(record: ConnectRecord): Eventually<Outgoing> {
     this.#stage = this.#stages.key;
-    const key = this.#converters.key.write(record.topic, record.keySchema, record.key);
+    const key = writeWith(this.#converters.key, record.topic, record.keySchema, record.key);
     return key instanceof Promise ? key.then((each) => this.#writeValue(record, each)) : this.#writeValue(record, key);
   }
 
   #writeValue(record: ConnectRecord, key: Outgoing['key']): Eventually<Outgoing> {
     const { topic, timestamp, partition } = record;
     this.#stage = this.#stages.value;
-    const value = this.#converters.value.write(topic, record.valueSchema, record.value);
+    const value = writeWith(this.#converters.value, topic, record.valueSchema, record.value);
     if (value instanceof Promise) return value.then((each) => this.#writeHeaders(record, key, each));
     return record.headers.length === 0
       ? { topic, key, value, headers: NO_HEADERS, timestamp, partition }
@@ -185,12 +191,12 @@ export class Pipeline {
       return { topic, key, value, headers: this.#constant.written, timestamp, partition };
     this.#stage = this.#stages.header;
     const values = headers.map((header) => this.#converters.header.write(topic, header.schema, header.value));
-    const finish = (all: readonly Outgoing['key'][]) => {
+    const finish = (all: readonly Written[]) => {
       const written = headers.map((header, at) => ({ key: header.key, value: all[at] ?? null }));
-      if (isConstant(headers)) this.#constant = { topic, given: headers, written };
+      if (isConstant(headers)) this.#constant = { topic, given: headers, written: written.map(encoded) };
       return { topic, key, value, headers: written, timestamp, partition };
     };
-    return values.some((each) => each instanceof Promise) ? Promise.all(values).then(finish) : finish(values as Outgoing['key'][]);
+    return values.some((each) => each instanceof Promise) ? Promise.all(values).then(finish) : finish(values as Written[]);
   }
 
   #readValue(topic: string, partition: number, stored: StoredRecord, key: Data): Eventually<SinkRecord | null> {
@@ -235,6 +241,15 @@ function atOnce(data: Eventually<Data>): Data | undefined {
 
 function isConstant(headers: readonly Header[]): boolean {
   return Object.isFrozen(headers) && headers.every((header) => Object.isFrozen(header) && typeof header.value !== 'object');
+}
+
+/** Otherwise the producer would encode the text again for each record. */
+function encoded({ key, value }: Outgoing['headers'][number]): Outgoing['headers'][number] {
+  return { key, value: typeof value === 'string' ? utf8Bytes(value) : value };
+}
+
+function writeWith(converter: Converter, topic: string, schema: Data['schema'], value: Data['value']): Eventually<Outgoing['key']> {
+  return converter instanceof JsonConverter ? converter.writePrefixed(topic, schema, value) : converter.write(topic, schema, value);
 }
 
 /** A user's transform may build a new record, and leave out where it came from. */

@@ -5,7 +5,7 @@
 import { abortable, onAbort } from '../../base/abort.ts';
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { headerBytes, type PackedRecord, PackedRecords, Slabs } from '../../base/packed-records.ts';
+import { headerBytes, type PackedRecord, PackedRecords, PrefixedText, Slabs } from '../../base/packed-records.ts';
 import type { Producer, RecordToSend, Transaction } from '../../client/index.ts';
 import type { SourceBatch, SourceContext, SourceDefinition } from '../api/connector.ts';
 import type { Position } from '../api/destination.ts';
@@ -232,7 +232,7 @@ async function send(
 }
 
 function isData(data: unknown): boolean {
-  return data === null || typeof data === 'string' || data instanceof Uint8Array;
+  return data === null || typeof data === 'string' || data instanceof Uint8Array || data instanceof PrefixedText;
 }
 
 /** A broker's refusal would abort the whole transaction, and could not say which record to skip. */

@@ -1,6 +1,8 @@
 import fc from 'fast-check';
 import { DataError, Decimal, JsonNumber, javaText, LOGICAL, plainJson, type Schema, type Value } from 'flotilla/connect';
 import { describe, expect, it } from 'vitest';
+import { PrefixedText } from '../../../src/base/packed-records.ts';
+import type { JsonConverter } from '../../../src/connect/converters/json/converter.ts';
 import { SEED } from '../../seeds.ts';
 import { configured, struct } from './configured.ts';
 import { comparable, samples } from './random.ts';
@@ -18,6 +20,29 @@ describe('the JSON converter', () => {
       for (const _ of [1, 2]) expect(comparable(await json.read(bytes))).toEqual(comparable(sample));
     });
     await fc.assert(property, { seed: SEED, numRuns: 150 });
+  });
+
+  it.each([true, false])('gives a source the same bytes in parts, with schemas.enable=%s', async (hasEnvelope) => {
+    const { converter, write } = await configured('json', { 'schemas.enable': hasEnvelope });
+    const property = fc.asyncProperty(samples({ hasAnyNames: true, hasDefaults: true }), async ({ schema, value }) => {
+      const parts = (converter as JsonConverter).writePrefixed('t', schema, value);
+      const bytes = parts instanceof PrefixedText ? Buffer.concat([parts.prefix, Buffer.from(parts.rest)]) : parts && Buffer.from(parts);
+      expect(bytes).toEqual(await write(schema, value));
+    });
+    await fc.assert(property, { seed: SEED, numRuns: 50 });
+  });
+
+  it('writes a field the same whatever it held before', async () => {
+    const { write } = await configured('json', { 'schemas.enable': false });
+    const schema = struct({ n: 'double', list: { type: 'array', items: { type: 'int8' } } });
+    const list: number[] = [];
+    const texts: string[] = [];
+    for (const n of [0, 0, -0, -0, 1, 0]) {
+      list[0] = texts.length;
+      texts.push(String(await write(schema, { n, list })));
+    }
+    expect(texts).toEqual(['0.0', '0.0', '-0.0', '-0.0', '1.0', '0.0'].map((n, at) => `{"n":${n},"list":[${at}]}`));
+    for (const n of ['0', '0']) await expect(write(schema, { n, list })).rejects.toThrow('expected a double');
   });
 
   it('returns the same object for the same schema, however the envelope is laid out, and makes no promise', async () => {

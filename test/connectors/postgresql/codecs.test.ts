@@ -87,6 +87,21 @@ test('a message that is cut short is an error', () => {
   for (let length = 0; length < insert.length; length++) expect(() => parseMessage(insert.subarray(0, length))).toThrow('cut short');
 });
 
+test('the columns of a change keep any text, in short messages and in long ones', () => {
+  const cells = fc.oneof(
+    texts,
+    fc.constant('😀'),
+    fc.nat(600).map((length) => 'a'.repeat(length)),
+  );
+  check(fc.array(cells), (after) => {
+    const head = Buffer.concat([Buffer.alloc(25, 'w'), Buffer.from('I\0\0\0\x01N'), Buffer.of(0, after.length)]);
+    const columns = after
+      .map((text) => Buffer.from(text))
+      .flatMap((bytes) => [Buffer.of(116, 0, 0, bytes.length >> 8, bytes.length), bytes]);
+    expect(parseMessage(Buffer.concat([head, ...columns]))).toMatchObject({ after });
+  });
+});
+
 test('a list of patterns is split only between them', () => {
   expect(splitPatterns(' a{1,2} ,b\\,c,[,],,d')).toEqual(['a{1,2}', 'b\\,c', '[,]', 'd']);
 });

@@ -2,6 +2,7 @@
 
 import { BoundedCache, byIdentity } from '../../../base/cache.ts';
 import { exactNumber, isObject } from '../../../base/json/exact.ts';
+import { PrefixedText } from '../../../base/packed-records.ts';
 import { Mismatch } from '../../../schema/mismatch.ts';
 import { parseText } from '../../../values/json/format.ts';
 import { utf8Bytes, utf8Of } from '../../../values/primitives.ts';
@@ -58,12 +59,13 @@ const MIDDLE = ',"payload":';
 const NO_DATA: Data = { value: null };
 const MAY_BE_JSON = /^\s*[{["]|^(?:true|false|null)$/;
 
-class JsonConverter implements Converter {
+export class JsonConverter implements Converter {
   readonly #part: ConverterContext['part'];
   readonly #hasEnvelope: boolean | undefined;
   readonly #replacesNull: boolean;
   readonly #writer: JsonWriter;
   readonly #headOf = byIdentity((schema: Schema) => START + schemaText(schema, this.#writer) + MIDDLE);
+  readonly #headBytesOf = byIdentity((schema: Schema) => utf8Bytes(this.#headOf(schema)));
   /** By the text of the schema, and by the text of an envelope up to its payload. */
   readonly #known: BoundedCache<string, Compiled>;
   readonly #content: Compiled | undefined;
@@ -86,6 +88,17 @@ class JsonConverter implements Converter {
       const payload = this.#writer.of(schema)(value);
       if (this.#hasEnvelope === false) return payload;
       return `${schema === undefined ? `${START}null${MIDDLE}` : this.#headOf(schema)}${payload}}`;
+    } catch (error) {
+      throw dataError(error);
+    }
+  }
+
+  /** Like {@link write}. Most of an envelope is its schema, which this encodes only once. */
+  writePrefixed(topic: string, schema: Schema | undefined, value: Value): PrefixedText | string | null {
+    if (schema === undefined || this.#hasEnvelope === false) return this.write(topic, schema, value);
+    try {
+      const payload = this.#writer.of(schema)(value);
+      return new PrefixedText(this.#headBytesOf(schema), `${payload}}`);
     } catch (error) {
       throw dataError(error);
     }

@@ -30,6 +30,8 @@ export type Write = (value: Value) => string;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON escapes them
 const ESCAPED = /["\\\x00-\x1f\ud800-\udfff]/;
 const EACH_ESCAPED = new RegExp(ESCAPED, 'g');
+const NO_VALUE = Symbol();
+const MAX_KEPT_LENGTH = 200;
 
 /** Jackson writes hex digits in upper case, and escapes both halves of a surrogate pair. */
 export function jacksonString(text: string): string {
@@ -49,6 +51,32 @@ function naturalString(text: string): string {
 function shortestFloat(value: number): number {
   const short = Number(value.toPrecision(6));
   return Math.fround(short) === value ? short : Number(floatText(value));
+}
+
+/** `+` makes a tree of the parts, which each later copy would have to walk. */
+function flat(...parts: readonly string[]): string {
+  return parts.join('');
+}
+
+/** Many fields have the value that they had in the record before, such as most of a change's `source`. Their text is used again. */
+function fieldWriter(prefix: string, write: Write): (value: unknown, output: { text: string }) => void {
+  let last: unknown = NO_VALUE;
+  let lastText = '';
+  let whole: string | undefined;
+  return (value, output) => {
+    if (Object.is(value, last)) {
+      whole ??= flat(prefix, lastText);
+      output.text += whole;
+      return;
+    }
+    const text = write(value as Value);
+    output.text += prefix + text;
+    // An object may change before it comes again.
+    if ((typeof value === 'object' && value !== null) || text.length > MAX_KEPT_LENGTH) return;
+    last = value;
+    lastText = text;
+    whole = undefined;
+  };
 }
 
 export class JsonWriter {
@@ -137,11 +165,7 @@ export class JsonWriter {
 
   #struct({ fields = [] }: Schema): Write {
     const writers = fields.map(({ name, schema }, at) => {
-      const prefix = `${at === 0 ? '' : ','}${this.#string(name)}:`;
-      const write = ownOnly(name, this.of(schema));
-      return (value: unknown, output: { text: string }) => {
-        output.text += prefix + write(value as Value);
-      };
+      return fieldWriter(flat(at === 0 ? '' : ',', this.#string(name), ':'), ownOnly(name, this.of(schema)));
     });
     const writeFields = structWriter(
       fields.map(({ name }) => name),
