@@ -7,7 +7,7 @@ import { cachedDataVersionTag, setFlagsFromString } from 'node:v8';
 /** Lets garbage and buffers grow to the heap's own size before V8 marks the whole heap. */
 const LATE_MARKING = '--heap-growing-percent=100';
 /** From this many replicas on, the heap is most of the broker's memory, and must not double. */
-const EARLY_MARKING = '--heap-growing-percent=50';
+export const EARLY_MARKING = '--heap-growing-percent=50';
 const EARLY_MARKING_REPLICAS = 5_000;
 /**
  * The size of the young generation in MiB. A log entry lives for up to 200 ms, until it is in a segment. With this size, most small entries

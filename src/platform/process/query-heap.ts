@@ -16,20 +16,36 @@ export interface Collector {
   collectSoon(): void;
 }
 
+const growthStoppers = new Set<symbol>();
+
+/** Returns a switch for the young generation's growth. V8 has one flag for it, so it grows only while all switches allow that. */
+export function youngGrowth(): (mayGrow: boolean) => void {
+  const own = Symbol();
+  return (mayGrow) => {
+    if (mayGrow !== growthStoppers.has(own)) return;
+    if (mayGrow) growthStoppers.delete(own);
+    else growthStoppers.add(own);
+    setFlagsFromString(growthStoppers.size === 0 ? DEFAULT_GROWTH : NO_GROWTH);
+  };
+}
+
+/** Calls V8's `gc` with these arguments. */
+export function collect(...options: readonly object[]): void {
+  setFlagsFromString('--expose-gc');
+  const gc = runInNewContext('gc') as (...options: readonly object[]) => void;
+  // V8 accepts a thread's saved code only under the flags that it was saved with.
+  setFlagsFromString('--no-expose-gc');
+  gc(...options);
+}
+
 const v8Collector: Collector = {
   sizes() {
     const young = getHeapSpaceStatistics().find((space) => space.space_name === 'new_space');
     return { youngBytes: young?.space_size ?? 0, oldBytes: getHeapStatistics().used_heap_size - (young?.space_used_size ?? 0) };
   },
-  letYoungGrow: (mayGrow) => setFlagsFromString(mayGrow ? DEFAULT_GROWTH : NO_GROWTH),
-  collect() {
-    setFlagsFromString('--expose-gc');
-    const gc = runInNewContext('gc') as () => void;
-    // V8 accepts a thread's saved code only under the flags that it was saved with.
-    setFlagsFromString('--no-expose-gc');
-    gc();
-  },
-  collectSoon: () => void setImmediate(() => setImmediate(v8Collector.collect)),
+  letYoungGrow: youngGrowth(),
+  collect,
+  collectSoon: () => void setImmediate(() => setImmediate(collect)),
 };
 
 /** V8 is asked when the queries have taken this much more, so small queries cost nothing. */
