@@ -1,5 +1,5 @@
 /** Runs a worker in this process: listens, waits for the cluster, runs connectors and SQL until it is told to stop, and stops them. */
-import { hostname } from 'node:os';
+import { availableParallelism, hostname } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import { connect, type SaslOptions } from '../client/index.ts';
 import { ConnectRuntime } from '../connect/cluster/runtime.ts';
@@ -54,7 +54,8 @@ export async function runWorker(run: WorkerRun): Promise<void> {
   try {
     const client = await connectWhenUp(access, log, signal);
     const common = { client, environment: nodeEnvironment, log, url, inspector, signal, replicas: config.replicas };
-    const options = { ...common, host: new JobThreads(threads), sessionTimeoutMs: threads.settings.sessionTimeoutMs };
+    const jobs = new JobThreads({ ...threads, threads: config.keys['flotilla.connect.threads'], cores: availableParallelism() });
+    const options = { ...common, host: jobs, sessionTimeoutMs: threads.settings.sessionTimeoutMs };
     const grants = {
       locate: (path: string) => locate(threads.settings.limits.files, path),
       defaults: config.defaults,

@@ -29,21 +29,26 @@ interface Given {
   readonly variables?: Readonly<Record<string, string>>;
 }
 
-export function threadsOf({ keys, bootstrap = '', shipped, variables }: Given) {
+export function partsOf({ keys, bootstrap = '', shipped, variables }: Given) {
   const lines: LogFields[] = [];
   const notes: string[] = [];
   const session = { streams: { env: { ...process.env, ...variables } }, signal: new AbortController().signal };
-  const parts = workerParts(session as unknown as Session, workerConfig(keys));
-  const options = threadOptions({
-    ...parts,
+  const usual = workerParts(session as unknown as Session, workerConfig(keys));
+  const parts = {
+    ...usual,
     access: { bootstrap },
-    places: { ...parts.places, ...(shipped !== undefined && { shipped }) },
+    places: { ...usual.places, ...(shipped !== undefined && { shipped }) },
     // The test runner's options would turn the bundle off.
-    entry: { ...parts.entry, argv: ['bundle', ...(parts.entry.argv ?? []).slice(1)] },
+    entry: { ...usual.entry, argv: ['bundle', ...(usual.entry.argv ?? []).slice(1)] },
     log: openLogger({ level: 'debug', format: 'json', write: (line) => lines.push(JSON.parse(line)) }),
-    note: (text) => notes.push(text),
-  });
-  return { options, lines, notes };
+    note: (text: string) => notes.push(text),
+  };
+  return { parts, lines, notes };
+}
+
+export function threadsOf(given: Given) {
+  const { parts, ...seen } = partsOf(given);
+  return { options: threadOptions(parts), ...seen };
 }
 
 /** `problems` validates a configuration, and joins the messages. */

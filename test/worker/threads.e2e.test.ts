@@ -72,7 +72,7 @@ beforeAll(async () => {
   const limits = { 'flotilla.connect.memory.limit.mb': '64', 'flotilla.connect.allowed.variables': 'PGPASSWORD' };
   const keys = { ...limits, 'plugin.path': directory.path };
   threads = threadsOf({ keys, bootstrap: cluster.bootstrap, variables: { PGPASSWORD: 'from-the-variable' } });
-  host = new JobThreads(threads.options, 300);
+  host = new JobThreads({ ...threads.options, threads: 1, cores: 1, stopMs: 300 });
   bystander = start('bystander', 'behave');
   await Promise.race([until(() => bystander.seen.plans === 1), bystander.ended]);
 });
@@ -95,7 +95,7 @@ test.concurrent.each([
 
 test('a connector that spins fails with all its jobs, and can start again', async () => {
   const usual = host;
-  host = new JobThreads({ ...threads.options, stallTimeoutMs: 1_000 });
+  host = new JobThreads({ ...threads.options, threads: 1, cores: 1, stallTimeoutMs: 1_000 });
   const traces = await Promise.all([start('spin', 'behave').ended, start('spin', 'spin').ended]);
   expect(traces).toEqual(Array(2).fill(expect.stringContaining('blocked its thread for more than 1000 ms')));
   host = usual;

@@ -110,6 +110,12 @@ export const WORKER_KEYS = {
     check: (all) => (all.every((each) => /^(?:\*\.)?[\w.-]+:\d+$/.test(each)) ? undefined : 'Write each as HOST:PORT or *.DOMAIN:PORT.'),
     doc: "Where that identity and those roles may be used besides Amazon's S3, SQS and MSK, as `HOST:PORT` or `*.DOMAIN:PORT`.",
   },
+  'flotilla.connect.threads': {
+    type: 'int',
+    default: 4,
+    min: 1,
+    doc: 'How many shipped connectors get a thread each. Further ones share those threads, if they have the same owner.',
+  },
   'flotilla.connect.memory.limit.mb': {
     type: 'int',
     default: 512,

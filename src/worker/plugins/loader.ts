@@ -40,14 +40,20 @@ export class PluginLoader implements InstalledPlugins {
     this.#hook();
   }
 
-  async find(role: Role, name: string): Promise<Plugin | undefined> {
-    if (role === 'transformation' && name.includes('#')) return this.#transformAt(name);
+  /** Returns the same plugins. It waits for `guard` before it loads a module of `plugin.path`, and loads none if that rejects. */
+  guardedBy(guard: () => Promise<void>): InstalledPlugins {
+    return { find: (role, name) => this.find(role, name, guard), all: () => guard().then(() => this.all()) };
+  }
+
+  async find(role: Role, name: string, guard = async () => {}): Promise<Plugin | undefined> {
+    if (role === 'transformation' && name.includes('#')) return guard().then(() => this.#transformAt(name));
     // Only its module knows a connector's names, but they nearly always have a word of its folder's name.
     const isLikely = (connector: ShippedConnector) => connector.name.split('-').some((word) => name.toLowerCase().includes(word));
     const likely = await this.#findShipped(this.#shipped.filter(isLikely), role, name);
     if (likely !== undefined) return likely;
     const modules = await this.#services.modules();
     for (const module of modules.filter(({ plugins }) => plugins.some(({ names }) => names.includes(name)))) {
+      await guard();
       const plugin = await installed(await this.load(module)).find(role, name);
       if (plugin !== undefined) return plugin;
     }

@@ -22,6 +22,12 @@ interface Port {
 
 type Handler = (argument: unknown, signal?: AbortSignal) => unknown;
 
+/** Returns what crosses to another thread of an error: its code, and both its texts as `shown` makes them. */
+export function shownError(error: unknown, shown: (text: string) => string): FlotillaError {
+  const code = error instanceof FlotillaError ? error.code : 'CONNECTOR_FAILED';
+  return withSafeCause(new FlotillaError(code, shown(messageOf(error))), shown(safeCauseOf(error)));
+}
+
 export class Channel<Ours extends Calls<Ours>, Theirs extends Calls<Theirs>> {
   readonly #port: Port;
   readonly #ours: Readonly<Record<string, Handler>>;
@@ -88,14 +94,8 @@ export class Channel<Ours extends Calls<Ours>, Theirs extends Calls<Theirs>> {
     try {
       this.#port.postMessage({ type: 'result', id, value: await this.#ours[name]?.(argument, serving.signal) });
     } catch (error) {
-      const code = error instanceof FlotillaError ? error.code : 'CONNECTOR_FAILED';
-      this.#port.postMessage({
-        type: 'error',
-        id,
-        code,
-        message: this.#shown(messageOf(error), name),
-        safeCause: this.#shown(safeCauseOf(error), name),
-      });
+      const shown = shownError(error, (text) => this.#shown(text, name));
+      this.#port.postMessage({ type: 'error', id, code: shown.code, message: shown.message, safeCause: safeCauseOf(shown) });
     } finally {
       this.#serving.delete(id);
     }

@@ -1,87 +1,174 @@
-/** Runs the jobs of each connector in a thread of its own, which ends with its last job. */
+/** Runs each connector's jobs in the thread of its group, and starts them again in another when they move or a neighbour ends it. */
 import { onAbort } from '../../base/abort.ts';
-import { FlotillaError } from '../../base/errors.ts';
+import { FlotillaError, messageOf } from '../../base/errors.ts';
 import type { Job, JobHost, Report, Supervisor } from '../../connect/task/job.ts';
+import { type Group, type Member, Placement } from './placement.ts';
 import { NO_PERMIT, PluginThread, type ThreadOptions } from './plugin-thread.ts';
 
+/** One run of a job, in one thread. */
+interface Run {
+  readonly member: Member;
+  readonly supervisor: Supervisor;
+  readonly stop: AbortController;
+}
+
+/** A group's thread. It ends with its last run. */
 interface Shared {
   readonly thread: PluginThread;
-  /** By the id of each running job. */
-  readonly supervisors: Map<number, Supervisor>;
+  readonly runs: Map<number, Run>;
+  readonly first: Member;
+  /** Whether a second connector has ever run in it. Even one that has left may have left a timer or a leak behind. */
+  wasShared: boolean;
+}
+
+export interface JobThreadsOptions extends ThreadOptions {
+  /** `flotilla.connect.threads`. */
+  readonly threads: number;
+  readonly cores: number;
+  /** How long a job may take to stop, before its thread is ended. */
+  readonly stopMs?: number;
 }
 
 /** Twice the time that a job has to finish its work in hand, and less than the worker has to stop. */
 const STOP_MS = 10_000;
+/** How often the threads' loads are compared. It is longer than a start or a short burst, which are not worth a move. */
+const BALANCE_MS = 5_000;
+/** A shared thread may be blocked for this part of the stall timeout. Then it is split, which fails no task. */
+const SHARED_STALL_PART = 1 / 6;
+const MIN_STALL_MS = 1_000;
 const SIBLING_HUNG = new FlotillaError('CLOSED', 'Another job of this thread did not stop.');
 
 export class JobThreads implements JobHost {
-  readonly #options: ThreadOptions;
-  readonly #stopMs: number;
-  readonly #byConnector = new Map<string, Shared>();
+  readonly #options: JobThreadsOptions;
+  readonly #placement: Placement;
+  readonly #byGroup = new Map<Group, Shared>();
+  #balancing: NodeJS.Timeout | undefined;
   #lastId = 0;
 
-  /** @param stopMs how long a job may take to stop, before its thread is ended */
-  constructor(options: ThreadOptions, stopMs = STOP_MS) {
+  constructor(options: JobThreadsOptions) {
     this.#options = options;
-    this.#stopMs = stopMs;
+    this.#placement = new Placement(options.threads, options.cores);
   }
 
-  /** Only a whole thread can be ended. The jobs that shared it with a hung one have done no wrong, so they go on in a new thread. */
   async run(job: Job, supervisor: Supervisor, signal: AbortSignal): Promise<void> {
+    const member = this.#placement.enter(job.connector, job.created ?? 0, job.owner.principal);
     let last: Report | undefined;
-    while (!signal.aborted) {
-      const before = last;
-      const report = (counts: Report) => {
-        last = before === undefined ? counts : added(counts, before);
-        supervisor.report(last);
-      };
-      try {
-        return await this.#runOnce(job, { ...supervisor, report }, signal);
-      } catch (error) {
-        if (error !== SIBLING_HUNG && !signal.aborted) throw error;
+    try {
+      while (!signal.aborted) {
+        const before = last;
+        const report = (counts: Report) => {
+          const total = before === undefined ? counts : added(counts, before);
+          member.records += total.records - (last?.records ?? 0);
+          last = total;
+          supervisor.report(total);
+        };
+        const next = before === undefined ? job : { ...job, warningsById: before.warningsById };
+        await this.#runOnce(next, { member, supervisor: { ...supervisor, report }, stop: new AbortController() }, signal);
       }
+    } finally {
+      this.#placement.leave(member);
     }
   }
 
-  async #runOnce(job: Job, supervisor: Supervisor, signal: AbortSignal): Promise<void> {
-    const shared = this.#threadOf(job.connector);
-    const { thread, supervisors } = shared;
+  /** Resolves if the job was stopped, or has lost its thread through no known fault of its connector. */
+  async #runOnce(job: Job, run: Run, signal: AbortSignal): Promise<void> {
+    const { member, stop } = run;
+    const shared = this.#threadOf(member);
+    const { thread, runs } = shared;
+    const { log, stopMs = STOP_MS } = this.#options;
     const id = ++this.#lastId;
     const giveUp = () => {
-      this.#options.log.warn('job.terminated', { connector: job.connector, task: job.task?.number, waitedMs: this.#stopMs });
+      log.warn('job.terminated', { connector: job.connector, task: job.task?.number, waitedMs: stopMs });
+      if (shared.wasShared && member.group.takesOthers) this.#setApart(member);
       thread.end(SIBLING_HUNG);
     };
     let late: NodeJS.Timeout | undefined;
-    const release = onAbort(signal, () => {
-      late = setTimeout(giveUp, this.#stopMs);
+    onAbort(stop.signal, () => {
+      late = setTimeout(giveUp, stopMs);
     });
-    supervisors.set(id, supervisor);
+    const release = onAbort(signal, () => stop.abort());
+    runs.set(id, run);
     try {
-      await thread.channel.call('run', { id, job }, signal);
+      await thread.channel.call('run', { id, job }, stop.signal);
+    } catch (error) {
+      const isBlameless = error === SIBLING_HUNG || (error === thread.failure && shared.wasShared);
+      if (!isBlameless && !stop.signal.aborted) throw error;
     } finally {
       release();
       clearTimeout(late);
-      supervisors.delete(id);
-      if (supervisors.size === 0) thread.end();
-      if (thread.hasEnded && this.#byConnector.get(job.connector) === shared) this.#byConnector.delete(job.connector);
+      runs.delete(id);
+      if (runs.size === 0) thread.end();
     }
   }
 
-  #threadOf(connector: string): Shared {
-    const running = this.#byConnector.get(connector);
-    if (running?.thread.hasEnded === false) return running;
-    const supervisors = new Map<number, Supervisor>();
-    const options = { ...this.#options, log: this.#options.log.child({ connector }) };
-    const thread = new PluginThread(`connector ${connector}`, options, {
-      report: ({ id, report }) => supervisors.get(id)?.report(report),
-      isCurrent: async (id) => (await supervisors.get(id)?.isCurrent()) ?? false,
-      countLosses: async ({ id, updates }) => supervisors.get(id)?.countLosses(updates),
-      plan: async ({ id, tasks }) => supervisors.get(id)?.plan(tasks),
-      permit: ({ id, uses }) => supervisors.get(id)?.permit(uses) ?? NO_PERMIT(),
-    });
-    const shared = { thread, supervisors };
-    this.#byConnector.set(connector, shared);
+  #threadOf(member: Member): Shared {
+    const shared = this.#byGroup.get(member.group) ?? this.#start(member);
+    if (member.key !== shared.first.key) {
+      shared.wasShared = true;
+      shared.thread.stallTimeoutMs = Math.max(MIN_STALL_MS, Math.round(this.#options.stallTimeoutMs * SHARED_STALL_PART));
+    }
     return shared;
+  }
+
+  #start(first: Member): Shared {
+    const { group } = first;
+    const runs = new Map<number, Run>();
+    const supervisorOf = (id: number) => runs.get(id)?.supervisor;
+    const thread = new PluginThread(`connector ${first.name}`, this.#options, {
+      report: ({ id, report }) => supervisorOf(id)?.report(report),
+      isCurrent: async (id) => (await supervisorOf(id)?.isCurrent()) ?? false,
+      countLosses: async ({ id, updates }) => supervisorOf(id)?.countLosses(updates),
+      plan: async ({ id, tasks }) => supervisorOf(id)?.plan(tasks),
+      permit: ({ id, uses }) => supervisorOf(id)?.permit(uses) ?? NO_PERMIT(),
+      claimThread: async (id) => this.#claim(shared, runs.get(id)),
+    });
+    const shared: Shared = { thread, runs, first, wasShared: false };
+    thread.onEnd = () => this.#ended(group, shared);
+    this.#byGroup.set(group, shared);
+    this.#balancing ??= setInterval(() => this.#balance(), BALANCE_MS).unref();
+    return shared;
+  }
+
+  /** It is called before the thread's jobs learn of the end, so they find their new groups. */
+  #ended(group: Group, { thread: { failure }, first, wasShared }: Shared): void {
+    this.#byGroup.delete(group);
+    if (this.#byGroup.size === 0) {
+      clearInterval(this.#balancing);
+      this.#balancing = undefined;
+    }
+    if (failure === undefined) return;
+    if (wasShared) {
+      const connectors = Array.from(group.members, ({ name }) => name);
+      this.#options.log.warn('thread.split', { connectors, reason: messageOf(failure) });
+      this.#placement.split(group);
+    } else this.#placement.keepAlone(first);
+  }
+
+  /** The job is about to load a user's module, whose variables and faults must be its connector's alone. */
+  #claim({ wasShared }: Shared, run: Run | undefined): void {
+    if (run !== undefined && !run.stop.signal.aborted) {
+      if (wasShared) this.#setApart(run.member);
+      else this.#placement.keepAlone(run.member);
+    }
+    if (run === undefined || run.stop.signal.aborted) throw new FlotillaError('ABORTED', 'The job is leaving this thread.');
+  }
+
+  #setApart(member: Member): void {
+    this.#placement.setApart(member);
+    this.#restart(member);
+  }
+
+  #balance(): void {
+    for (const [group, { thread }] of this.#byGroup) group.load = thread.load();
+    const moved = this.#placement.balance();
+    if (moved === undefined) return;
+    this.#options.log.info('connect.moved', { connector: moved.name });
+    this.#restart(moved);
+  }
+
+  /** Its jobs finish their work in hand, and go on in the thread of its present group. */
+  #restart(member: Member): void {
+    for (const { runs } of this.#byGroup.values()) for (const run of runs.values()) if (run.member === member) run.stop.abort();
   }
 }
 

@@ -36,16 +36,22 @@ const NO_JOBS: SupervisorCalls = {
   plan: async () => {},
   countLosses: async () => {},
   permit: NO_PERMIT,
+  claimThread: NO_PERMIT,
 };
 
 export class PluginThread {
   readonly channel: Channel<WorkerCalls, ThreadCalls>;
   hasEnded = false;
+  /** Set if the thread has ended through its own fault. The calls to it reject with this. */
+  failure: Error | undefined;
+  stallTimeoutMs: number;
+  onEnd: (() => void) | undefined;
   readonly #worker: Worker;
   readonly #options: ThreadOptions;
   readonly #watch: NodeJS.Timeout;
   /** It is counted in ticks and not by the clock, so that a pause of the whole process is not held against the thread. */
-  #remainingMs = START_MS;
+  #silentMs = 0;
+  #worked = { active: 0, idle: 0 };
   #hasStarted = false;
   #beatsOverLimit = 0;
 
@@ -54,6 +60,7 @@ export class PluginThread {
     const { url, ...start } = entry;
     const resourceLimits = { maxOldGenerationSizeMb: memoryLimitMb, maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
     this.#options = options;
+    this.stallTimeoutMs = options.stallTimeoutMs;
     this.#worker = new Worker(url, { ...start, name, workerData: settings, resourceLimits });
     this.channel = new Channel<WorkerCalls, ThreadCalls>(this.#worker, {
       ...services,
@@ -77,22 +84,31 @@ export class PluginThread {
     if (this.hasEnded) return;
     this.hasEnded = true;
     clearInterval(this.#watch);
+    this.onEnd?.();
     this.channel.close(reason);
     void this.#worker.terminate();
   }
 
+  /** Returns the share of the time since the last call for which the thread has worked. */
+  load(): number {
+    const before = this.#worked;
+    this.#worked = this.#worker.performance.eventLoopUtilization();
+    const [active, idle] = [this.#worked.active - before.active, this.#worked.idle - before.idle];
+    return active > 0 ? active / (active + idle) : 0;
+  }
+
   #beat(bufferBytes: number): void {
     this.#hasStarted = true;
-    this.#remainingMs = this.#options.stallTimeoutMs;
+    this.#silentMs = 0;
     this.#beatsOverLimit = bufferBytes > this.#options.memoryLimitMb * 2 ** 20 ? this.#beatsOverLimit + 1 : 0;
     if (this.#beatsOverLimit >= BEATS_OVER_LIMIT) this.#failForMemory('buffers');
   }
 
   #tick(): void {
-    this.#remainingMs -= BEAT_MS;
-    if (this.#remainingMs >= -BEAT_MS) return;
+    this.#silentMs += BEAT_MS;
+    if (this.#silentMs <= (this.#hasStarted ? this.stallTimeoutMs : START_MS) + BEAT_MS) return;
     const advice = 'Look for an endless loop, or raise flotilla.connect.stall.timeout.ms.';
-    this.#fail(`The plugin blocked its thread for more than ${this.#options.stallTimeoutMs} ms, so the thread was ended. ${advice}`);
+    this.#fail(`The plugin blocked its thread for more than ${this.stallTimeoutMs} ms, so the thread was ended. ${advice}`);
   }
 
   #failForMemory(what: string): void {
@@ -101,6 +117,8 @@ export class PluginThread {
   }
 
   #fail(cause: string, trace?: string): void {
-    this.end(withSafeCause(new FlotillaError('CONNECTOR_FAILED', trace === undefined ? cause : `${cause}\n${trace}`), cause));
+    if (this.hasEnded) return;
+    this.failure = withSafeCause(new FlotillaError('CONNECTOR_FAILED', trace === undefined ? cause : `${cause}\n${trace}`), cause);
+    this.end(this.failure);
   }
 }

@@ -65,6 +65,8 @@ export interface SupervisorCalls {
   plan(call: { readonly id: number; readonly tasks: readonly RawConfig[] }): Promise<void>;
   /** The inspector's calls have an id for this too. */
   permit(call: { readonly id: number; readonly uses: readonly Use[] }): Promise<void>;
+  /** Resolves if the job's connector has this thread to itself from now on. Otherwise the job is stopped, and starts in another. */
+  claimThread(id: number): Promise<void>;
 }
 
 export interface WorkerCalls extends WorkerServices, SupervisorCalls {

@@ -28,21 +28,10 @@ export class ThreadLog {
     if (dropped > 0) this.logger.warn('plugin.lines-dropped', { dropped });
   }
 
-  /** Turns what a plugin prints, as with `console.log`, into events. It would otherwise break the log's format and could show a secret. */
-  capture(stream: NodeJS.WriteStream, level: LogLevel): void {
-    stream.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
-      const text = this.#redact(typeof chunk === 'string' ? chunk : Buffer.from(chunk).toString());
-      this.logger[level]('plugin.printed', { text: text.trimEnd().slice(0, MAX_PRINTED) });
-      const done = rest.at(-1);
-      if (typeof done === 'function') queueMicrotask(() => done());
-      return true;
-    };
-  }
-
   #with(common: LogFields): Logger {
     const at = (level: LogLevel) => (event: string, fields?: LogFields) => {
       if (LOG_LEVELS.indexOf(level) < (this.#level[0] ?? 0) || ++this.#lines > MAX_LINES_A_BEAT) return;
-      // The main thread adds the connector's name to every line.
+      // The scope adds the connector's name to every line.
       const { connector: _, ...own } = { ...common, ...fields };
       const send = (shown: string, clean: LogFields = {}) => this.#send({ level, event: shown, fields: sendable(clean) });
       redacting({ ...this.logger, info: send }, this.#redact).info(event, own);
@@ -55,6 +44,17 @@ export class ThreadLog {
       child: (more) => this.#with({ ...common, ...more }),
     };
   }
+}
+
+/** Hands over what a plugin prints, as with `console.log`. It would otherwise break the log's format and could show a secret. */
+export function capture(stream: NodeJS.WriteStream, redact: Redact, print: (text: string) => void): void {
+  stream.write = (chunk: string | Uint8Array, ...rest: unknown[]) => {
+    const text = redact(typeof chunk === 'string' ? chunk : Buffer.from(chunk).toString());
+    print(text.trimEnd().slice(0, MAX_PRINTED));
+    const done = rest.at(-1);
+    if (typeof done === 'function') queueMicrotask(() => done());
+    return true;
+  };
 }
 
 /** A function or a symbol cannot cross to another thread. */

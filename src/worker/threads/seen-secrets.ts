@@ -1,0 +1,29 @@
+/** The secrets that a connector or a whole thread has seen. */
+import { type Redact, redactor } from '../../connect/config/secrets.ts';
+
+/** An inspector sees new secrets for as long as it is asked. */
+const MAX_SECRETS = 1_000;
+
+export class SeenSecrets {
+  readonly #secrets = new Set<string>();
+  readonly #ofThread: SeenSecrets | undefined;
+  #hide: Redact | undefined;
+
+  /** @param ofThread learns all that this one does */
+  constructor(ofThread?: SeenSecrets) {
+    this.#ofThread = ofThread;
+  }
+
+  readonly redact: Redact = (text) => {
+    this.#hide ??= redactor([...this.#secrets]);
+    return this.#hide(text);
+  };
+
+  add(secrets: readonly string[]): void {
+    if (secrets.some((secret) => !this.#secrets.has(secret))) this.#hide = undefined;
+    for (const secret of secrets) this.#secrets.delete(secret);
+    for (const oldest of this.#secrets) if (this.#secrets.size > MAX_SECRETS) this.#secrets.delete(oldest);
+    for (const secret of secrets) this.#secrets.add(secret);
+    this.#ofThread?.add(secrets);
+  }
+}
