@@ -58,7 +58,7 @@ await runBenchmark(async () => {
   await noteResident(figures, `${2 * copies.length} quiet connectors`, worker.pid, async () => {
     for (let second = 0; second < seconds; second++) await Promise.all([copy(copies, 1), pause(1000)]);
   });
-  // With four threads, these two pairs begin in the same ones.
+  // These two pairs begin in the same threads.
   const busy = copies.filter((_, at) => at === 0 || at === 2);
   const rates: number[] = [];
   for (let round = 0; round < rounds; round++) rates.push((1000 * burst * busy.length) / (await copy(busy, burst)));

@@ -9,6 +9,7 @@ import type { ProcessLogger } from '../platform/logger.ts';
 import { type ClusterAccess, connectWhenUp, whenUp } from './cluster.ts';
 import type { WorkerConfig } from './config/config.ts';
 import { openMemoryMib } from './config/keys.ts';
+import { watchHeap } from './heap-watch.ts';
 import { type ListenerOptions, openListener, type StartedWorker } from './http/listener.ts';
 import type { SqlOptions } from './sql/running.ts';
 import { SqlService } from './sql/service.ts';
@@ -66,7 +67,7 @@ export async function runWorker(run: WorkerRun): Promise<void> {
     started = { runtime, inspector, client, sql };
     log.info('worker.ready', { url, pid: process.pid });
     run.ready(url);
-    await Promise.race([runtime.ended, aborted(signal)]);
+    await Promise.race([runtime.ended, aborted(signal)]).finally(watchHeap(runtime, sql));
     started = undefined;
     log.info('worker.stopping');
     await Promise.all([listener.close(CLOSE_MS), runtime.close(), sql.close()]);

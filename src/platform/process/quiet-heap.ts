@@ -1,6 +1,6 @@
 /**
- * Keeps a worker's heap small while its persistent queries have little to do. Each commit leaves garbage that outlives two collections. V8
- * answers even a trickle of those with a young generation of 128 MiB, and an old one five times as large as what lives in it.
+ * Keeps a worker's heap small while its queries and connectors have little to do. Each call leaves garbage that outlives two collections.
+ * V8 answers even a trickle of those with a young generation of 128 MiB, and an old one five times as large as what lives in it.
  * A busy worker needs that room, and keeps V8's defaults.
  */
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
@@ -34,9 +34,9 @@ function v8Controls(): HeapControls {
 
 /** The worker's totals so far. */
 export interface Work {
-  /** How many persistent queries it runs now. */
-  readonly queries: number;
-  /** The records that they have read. */
+  /** Whether it now runs a persistent query, or many connectors. */
+  readonly hasPipelines: boolean;
+  /** The records that its queries have read. */
   readonly records: number;
   /** The CPU time of the other threads, because V8's flags also apply to those of connectors. Small commits alone can fill this one. */
   readonly cpuMs: number;
@@ -66,7 +66,7 @@ export class QuietHeap {
   /** Call it every {@link LOOK_MS}. */
   look(now: Work): void {
     const before = this.#window.push(now) > WINDOW_LOOKS ? this.#window.shift() : undefined;
-    if (before === undefined || now.queries === 0 || isBusy(before, now)) this.release();
+    if (before === undefined || !now.hasPipelines || isBusy(before, now)) this.release();
     else this.#keepSmall();
   }
 

@@ -112,7 +112,7 @@ export const WORKER_KEYS = {
   },
   'flotilla.connect.threads': {
     type: 'int',
-    default: 4,
+    default: 2,
     min: 1,
     doc: 'How many shipped connectors get a thread each. Further ones share those threads, if they have the same owner.',
   },

@@ -13,7 +13,6 @@ import type { WorkerTls } from '../../http-server/worker-connections.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 import { nodeEnvironment as environment } from '../../platform/environment.ts';
 import { QueryHeap } from '../../platform/process/query-heap.ts';
-import { LOOK_MS, QuietHeap, type Work } from '../../platform/process/quiet-heap.ts';
 import type { Owner } from '../../sql/catalog/catalog.ts';
 import { type EngineOptions, SqlEngine } from '../../sql/cluster/engine.ts';
 import { DEFAULT_LIMITS } from '../../sql/cluster/options.ts';
@@ -45,8 +44,6 @@ export class RunningSql {
   readonly #parts: RestParts;
   readonly #peers: Peers;
   readonly #lock: DiskLock;
-  readonly #heap = new QuietHeap();
-  readonly #looking = setInterval(() => this.#heap.look(workOf(this.engine)), LOOK_MS).unref();
 
   private constructor(parts: RestParts, peers: Peers, lock: DiskLock) {
     this.engine = parts.engine;
@@ -123,17 +120,9 @@ export class RunningSql {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#looking);
-    this.#heap.release();
     await this.engine.close();
     await this.#lock.release();
   }
-}
-
-function workOf({ metrics: { persistent } }: SqlEngine): Work {
-  const { user, system } = process.cpuUsage();
-  const cpuMs = (user + system) / 1_000 - performance.eventLoopUtilization().active;
-  return { queries: persistent.length, records: persistent.reduce((sum, { records }) => sum + records, 0), cpuMs };
 }
 
 /** A cluster that cannot answer now is no reason to end a call. */

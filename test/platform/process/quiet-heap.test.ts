@@ -13,11 +13,11 @@ function start(semiSpaceMib: number, usedMib = 100) {
     shrink: () => v8.shrinks++,
   });
   let [records, cpuMs] = [0, 0];
-  function run(seconds: number, { queries = 50, rate = 100, cores = 0.5 } = {}) {
+  function run(seconds: number, { hasPipelines = true, rate = 100, cores = 0.5 } = {}) {
     for (let ms = 0; ms < 1_000 * seconds; ms += LOOK_MS) {
       records += (rate * LOOK_MS) / 1_000;
       cpuMs += cores * LOOK_MS;
-      heap.look({ queries, records, cpuMs });
+      heap.look({ hasPipelines, records, cpuMs });
     }
     return v8;
   }
@@ -34,7 +34,7 @@ test('small queries make V8 mark early, and stop its young generation at 16 MiB'
 test.each([
   ['many records', 1, { rate: 20_000 }],
   ['a busy connector', 5, { cores: 1 }],
-  ['no query', 1, { queries: 0 }],
+  ['no query', 1, { hasPipelines: false }],
 ])("a worker with %s gets V8's defaults back", (_, seconds, work) => {
   const { run } = start(16);
   expect(run(6)).toMatchObject({ isEarly: true, mayGrow: false });
