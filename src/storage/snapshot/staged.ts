@@ -132,12 +132,7 @@ export class StagedSnapshot implements Staging {
   /** Returns undefined if the snapshot has only state and no segments. */
   async #lastOfSegments(snapshot: SegmentSnapshot): Promise<LogPosition | undefined> {
     const { firstIndex, logStartOffset } = snapshot;
-    const { segments, leftovers } = await findSegments(
-      this.#disk,
-      this.directory,
-      this.#checksums.crc32,
-      await this.#disk.list(this.directory),
-    );
+    const { segments, leftovers } = await findSegments(this.#disk, this.directory, await this.#disk.list(this.directory));
     if (leftovers.length > 0) throw this.#damaged(`${leftovers[0]} belongs to no segment`);
     let last: LogPosition | undefined;
     for (const found of segments) {
