@@ -94,7 +94,9 @@ export async function startWorker(bootstrap: string, more: Readonly<Record<strin
 export async function storedIn(bootstrap: string, topic: string): Promise<string[]> {
   await using client = await connect({ bootstrap });
   await using consumer = client.consumer({ topics: [topic], from: 'beginning', until: 'end', isolation: 'read_committed' });
-  return (await Array.fromAsync(consumer)).map(({ value }) => Buffer.from(value ?? []).toString());
+  const lines: string[] = [];
+  for await (const { value } of consumer) lines.push(Buffer.from(value ?? []).toString());
+  return lines;
 }
 
 /** A connector misbehaves while pairs of a source and a sink copy lines in its thread. Only it may fail, and no line may be lost. */
