@@ -428,7 +428,7 @@ export const brokerKeys = [
     default: 'true',
     values: ['true', 'false'],
     dynamic: true,
-    doc: 'Whether the broker samples produced records to find the hot keys of a partition. Users who may describe topics can see the first 64 bytes of those keys.',
+    doc: 'Whether the broker samples produced records to find the hot keys of a partition. Users who may read a topic can see the first 64 bytes of those keys.',
   },
   {
     key: 'flotilla.log.level',
