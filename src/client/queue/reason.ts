@@ -1,5 +1,6 @@
 /** Turns what a handler has thrown into the reason of its job's failure. */
 import { formatValue } from '../../base/format-value.ts';
+import { isError } from '../../base/realms.ts';
 
 /** A chain of causes may be a circle. */
 const MAX_CAUSES = 4;
@@ -16,7 +17,7 @@ export function reasonOf(thrown: unknown): string {
 }
 
 function causeOf(thrown: unknown): unknown {
-  return thrown instanceof Error ? (thrown.cause ?? undefined) : undefined;
+  return isError(thrown) ? (thrown.cause ?? undefined) : undefined;
 }
 
 /** Node reports a refused connection to a name with several addresses without a message, and some libraries throw plain objects. */
