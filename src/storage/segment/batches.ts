@@ -68,7 +68,7 @@ function intactHeaders({ bytes, rows }: StoredBatches, fromOffset: number, until
 
 /**
  * Whether the row repeats the 21 bytes that a batch's own checksum leaves out. They include that checksum, which the caller verifies, so
- * this proves all that {@link isOfRow} does, in a quarter of its time.
+ * this proves all that {@link isOfRow} does, without a checksum of the header.
  */
 function isStampedAs(row: RowCursor, words: DataView, at: number): boolean {
   return (
