@@ -11,6 +11,7 @@ import { ORDERING_FUNCTIONS } from '../expressions/standard/collation.ts';
 import { isPath, wasDocument } from '../expressions/standard/documents.ts';
 import { operatorOf } from '../expressions/standard/nodes.ts';
 import { isMixed } from '../expressions/standard/untyped.ts';
+import { isWhole } from '../expressions/widening.ts';
 import { hasParameter } from '../pull/plan/correlation.ts';
 import type { Expression, Ordering, Query } from '../syntax/tree.ts';
 import { childrenOf, fromItemsOf, partsOf } from '../syntax/walk.ts';
@@ -20,6 +21,7 @@ import type { Integers } from './integers.ts';
 const MESSAGES = {
   quotient:
     '/ keeps the fraction of guessed numbers, while PostgreSQL cuts that of integers. Write DIV(a, b) to cut it, or a::numeric / b to keep it.',
+  halves: "A half is rounded away from zero, while PostgreSQL rounds a float's half to the even number. Write x::numeric or x::float8.",
   timeText:
     "A guessed time becomes the text that its record has. Write x::timestamptz::text or x::timestamp::text for PostgreSQL's text, or TRIM(x) for the record's.",
   jsonTime:
@@ -39,12 +41,14 @@ const MESSAGES = {
     "A name in a subquery is taken for the outer query's column, but not all records were searched for such a field. Write its source before it.",
 };
 type Ambiguity = keyof typeof MESSAGES;
+/** 1.5 and 1.50 are the same JSON, so a number's lost zeros show only in a query that does both. */
+type Clue = 'jsonNumber' | 'jsonAsText';
 
 /** A running query gives it too, for digits that the sample lacked. */
 export const TRUNCATED_TIME: QueryWarning = { kind: 'ambiguous', message: MESSAGES.microseconds };
 
 const HAS_NO_ZEROS = /^(?:TRIM_SCALE|ROUND|TRUNC|FLOOR|CEIL|CEILING|DIV|SIGN|EXTRACT)$/;
-const CUTS_FRACTION = /^(?:FLOOR|TRUNC|FROM_UNIXTIME)$/;
+const CUTS_FRACTION = /^(?:TRUNC|FROM_UNIXTIME)$/;
 const FINE_CLOCK = /:\d\d\.\d{3}0*[1-9]/;
 const FINE_INTERVAL = /[1-9]0{0,2} *(?:us|micro)|\.0*[1-9]\d* *(?:ms|milli)|\.\d{3}0*[1-9]\d* *s/i;
 const IS_ORDER = /^[<>]=?$/;
@@ -59,16 +63,19 @@ export function ambiguityWarnings(
   isSearchCut: boolean,
 ): QueryWarning[] {
   const finder = new Finder(checked, integers);
-  const found = new Set<Ambiguity | undefined>();
+  const found = new Set<Ambiguity | Clue | undefined>();
   const visit = (node: Query | Expression, parent?: Expression): void => {
     for (const ambiguity of 'kind' in node ? finder.inExpression(node, parent) : finder.inQuery(node)) found.add(ambiguity);
     for (const part of partsOf(node)) visit(part, 'kind' in node ? node : undefined);
   };
   visit(root);
+  if (found.has('jsonNumber') && found.has('jsonAsText')) found.add('numberText');
   if (!isSearchCut) found.delete('outerName');
   if (hasOperator(checked.values(), 'document')) found.add('document');
-  return [...found].flatMap((ambiguity): QueryWarning | [] => (ambiguity ? { kind: 'ambiguous', message: MESSAGES[ambiguity] } : []));
+  return [...found].filter(isAmbiguity).map((ambiguity) => ({ kind: 'ambiguous', message: MESSAGES[ambiguity] }));
 }
+
+const isAmbiguity = (name: Ambiguity | Clue | undefined): name is Ambiguity => name !== undefined && name in MESSAGES;
 
 function hasOperator(roots: Iterable<Checked>, operator: 'document' | 'instant'): boolean {
   const nodes = new Set(roots);
@@ -128,13 +135,18 @@ class Finder {
     this.#hasGuessedObject = [...checked.values()].some(({ type }) => isGuessedObject(type));
   }
 
-  *inExpression(node: Expression, parent: Expression | undefined): Generator<Ambiguity | undefined> {
+  *inExpression(node: Expression, parent: Expression | undefined): Generator<Ambiguity | Clue | undefined> {
     const children = childrenOf(node);
     const checked = this.#checked.get(node);
     const { kind } = this.#typeOf(node);
     const operator = node.kind === 'arithmetic' ? node.operator : undefined;
     const isCut = parent !== undefined && CUTS_FRACTION.test(functionOf(parent)) && childrenOf(parent).length === 1;
     if (operator === '/' && kind === 'NUMERIC' && !isCut && this.#integers.mayBeInteger(node)) yield 'quotient';
+    const roundsToWhole = functionOf(node) === 'ROUND' ? children.length === 1 : node.kind === 'cast' && isWhole(this.#typeOf(node));
+    if (roundsToWhole && this.#integers.mayBeFloat(children[0] as Expression)) yield 'halves';
+    if (kind === 'JSON' && children.some((child) => this.#holdsFraction(child))) yield 'jsonNumber';
+    if (kind === 'STRING' && children.some((child) => this.#typeOf(child).kind === 'JSON')) yield 'jsonAsText';
+    if (/_TEXT$/.test(functionOf(node))) yield 'jsonAsText';
     if (kind === 'STRING' && (node.kind === 'cast' || operator === '||' || WRITES_TEXT.test(functionOf(node))))
       yield* children.map((child) => this.#asText(child));
     if (functionOf(node) === 'ARRAY_TO_STRING') yield* this.#itemsAsText(children[0] as Expression);
@@ -208,6 +220,10 @@ class Finder {
     if (isGuessedTimestamp(type)) return 'timeText';
     if (this.#isObject(node) || (type.kind === 'JSON' && type.isGuessed && !type.isMixed)) return 'objectText';
     return type.kind === 'NUMERIC' && !HAS_NO_ZEROS.test(functionOf(node)) && !this.#integers.mayBeInteger(node) ? 'numberText' : undefined;
+  }
+
+  #holdsFraction(node: Expression): boolean {
+    return this.#asText(node) === 'numberText' || this.#itemsAsText(node).includes('numberText');
   }
 
   #itemsAsText(array: Expression): (Ambiguity | undefined)[] {

@@ -1,4 +1,4 @@
-/** Every guessed number is a NUMERIC. This finds the expressions that PostgreSQL might have computed as integers. */
+/** Every guessed number is a NUMERIC. This finds the expressions that PostgreSQL might have computed as integers, or as floats. */
 import type { Source, SourceColumn } from '../catalog/source.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { isWhole } from '../expressions/widening.ts';
@@ -17,6 +17,7 @@ export class Integers {
   readonly #byAlias: ReadonlyMap<string | undefined, readonly { expression: Expression }[]>;
   readonly #columns: ReadonlyMap<string, readonly SourceColumn[]>;
   readonly #integers = new Map<Expression, boolean>();
+  readonly #floats = new Map<Expression, boolean>();
 
   constructor(root: Query, checked: ReadonlyMap<Expression, Checked>, sources: readonly Source[]) {
     const items = queriesIn(root).flatMap((query) => query.items.filter((item) => item.kind === 'expression'));
@@ -42,6 +43,28 @@ export class Integers {
     return this.#integers.get(node) === true;
   }
 
+  /** Whether it would be a float in PostgreSQL, if each field whose sample had fractions were one. */
+  mayBeFloat(node: Expression, depth = 0): boolean {
+    const type = this.#checked.get(node)?.type ?? NULL;
+    if (type.kind !== 'NUMERIC' || node.kind === 'cast') return false;
+    if (depth > MAX_DEPTH) return true;
+    if (!this.#floats.has(node)) {
+      this.#floats.set(node, false);
+      const sources = this.#sourcesOf(node);
+      const isField = sources.length === 0 && ['column', 'field', 'subscript'].includes(node.kind);
+      this.#floats.set(node, isField ? !this.mayBeInteger(node) : sources.some((part) => this.mayBeFloat(part, depth + 1)));
+    }
+    return this.#floats.get(node) === true;
+  }
+
+  /** The expressions that a number is computed from. */
+  #sourcesOf(node: Expression): readonly Expression[] {
+    if (node.kind === 'column') return this.#aliasedBy(node);
+    if (node.kind === 'field' || node.kind === 'subscript') return [];
+    if (node.kind === 'subquery') return node.query.items.flatMap((item) => (item.kind === 'expression' ? item.expression : []));
+    return node.kind === 'call' ? childrenOf(node).slice(0, node.args.length) : childrenOf(node);
+  }
+
   #followsIntegers(node: Expression, test: (part: Expression) => boolean): boolean {
     switch (node.kind) {
       case 'column':
@@ -64,10 +87,15 @@ export class Integers {
     }
   }
 
-  #namesInteger({ name, start }: ColumnReference, test: (part: Expression) => boolean): boolean {
+  #namesInteger(column: ColumnReference, test: (part: Expression) => boolean): boolean {
+    const aliased = this.#aliasedBy(column);
+    if (aliased.length > 0) return aliased.some(test);
+    return this.#columns.get(column.name)?.some(({ isFractional }) => !isFractional) ?? true;
+  }
+
+  #aliasedBy({ name, start }: ColumnReference): Expression[] {
+    const aliased = this.#byAlias.get(name)?.map(({ expression }) => expression) ?? [];
     // In `qty + 1 AS qty`, the name does not mean the alias.
-    const aliased = this.#byAlias.get(name)?.filter(({ expression }) => start < expression.start || start >= expression.end) ?? [];
-    if (aliased.length > 0) return aliased.some(({ expression }) => test(expression));
-    return this.#columns.get(name)?.some(({ isFractional }) => !isFractional) ?? true;
+    return aliased.filter((expression) => start < expression.start || start >= expression.end);
   }
 }

@@ -24,7 +24,14 @@ async function warningsOf(world: World, sql: string): Promise<string[]> {
 }
 
 test.for([
-  ['id / 10 * 10', 'DIV(a, b)', 'DIV(id, 10), id::numeric / 10, id / 10.0, id::int / 10, FLOOR(id / 10), price * 2 / 10'],
+  ['id / 10 * 10', 'DIV(a, b)', 'DIV(id, 10), id::numeric / 10, id / 10.0, id::int / 10, TRUNC(id / 10), price * 2 / 10'],
+  ['FLOOR(id / 10)', 'DIV(a, b)', 'FLOOR(id / 10.0), FLOOR(price / 10)'],
+  ['ROUND(price)', 'x::float8', 'ROUND(price::numeric), ROUND(price::float8), ROUND(price, 0), ROUND(id / 10.0), ROUND(id)'],
+  ['(AVG(price) * 2)::int', 'x::float8', 'AVG(id)::int, AVG(price::numeric)::bigint, SUM(id ORDER BY price)::int'],
+  ['ROUND(rates[1])', 'x::float8', 'ROUND(sizes[1])'],
+  ['(SELECT MAX(n::bigint) FROM (SELECT price + 1 AS n FROM orders))', 'float8', '(SELECT MAX(n::int) FROM (SELECT id + 0.5 AS n FROM orders))'],
+  ["JSONB_BUILD_OBJECT('p', price)->>'p'", 'ROUND(x, 2)', "JSONB_BUILD_OBJECT('p', price)->'p', TO_JSONB(price)"],
+  ['TO_JSONB(ARRAY[price])::text', 'ROUND(x, 2)', 'TO_JSONB(ARRAY[id])::text, TO_JSONB(TRIM_SCALE(price))::text'],
   ['SUM(id) / COUNT(*)', 'DIV(a, b)', 'SUM(price) / COUNT(*), 100.0 * SUM(id) / COUNT(*), AVG(id) / 2'],
   ['(SELECT MAX(n / 2) FROM (SELECT id + 1 AS n FROM orders))', 'DIV', '(SELECT MAX(n / 2) FROM (SELECT price + 1 AS n FROM orders))'],
   ['LEFT(made::text, 10)', 'x::timestamptz::text', 'made::timestamptz::text, LEFT(made, 10), born::text'],
