@@ -26,6 +26,10 @@ export function hex(bytes: Uint8Array): string {
   return text;
 }
 
+export function viewOf(bytes: Uint8Array): DataView {
+  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+}
+
 /** Returns a copy that shares no memory with the input. `slice()` is not enough, because on a Buffer it returns a view. */
 export function copyOf(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return new Uint8Array(bytes);

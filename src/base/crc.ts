@@ -31,7 +31,10 @@ function shifted(shift: Int32Array, crc: number): number {
   return effect(shift, 0, crc) ^ effect(shift, 1, crc >>> 8) ^ effect(shift, 2, crc >>> 16) ^ effect(shift, 3, crc >>> 24);
 }
 
-/** Checksums of a few dozen bytes, for which a call into native code or a `subarray` would cost more than the work. */
+/**
+ * Checksums of a few dozen bytes, for which a call into native code or a `subarray` would cost more than the work. The methods for loops
+ * return signed numbers, because V8 allocates an object for each one of 2^31 or more.
+ */
 export class Crc {
   readonly #tables: Int32Array;
   /** A shift of 4 KiB for each digit of a length and its place. Each is built at its first use. */
@@ -62,8 +65,20 @@ export class Crc {
     return ~crc >>> 0;
   }
 
+  /** Returns the signed checksum after four more bytes, which `word` has in little-endian order. */
+  withWord(seed: number, word: number): number {
+    const tables = this.#tables;
+    const crc = ~seed ^ word;
+    return ~(effect(tables, 3, crc) ^ effect(tables, 2, crc >>> 8) ^ effect(tables, 1, crc >>> 16) ^ effect(tables, 0, crc >>> 24));
+  }
+
+  /** Returns the signed checksum after one more byte. */
+  withByte(seed: number, byte: number): number {
+    return ~((~seed >>> 8) ^ effect(this.#tables, 0, ~seed ^ byte));
+  }
+
   /**
-   * Returns the unsigned checksum of two pieces in a row, from their own checksums and the length of the second, which is below 2^32. It
+   * Returns the signed checksum of two pieces in a row, from their own checksums and the length of the second, which is below 2^32. It
    * costs four lookups for each hexadecimal digit of that length.
    */
   combine(first: number, second: number, secondLength: number): number {
@@ -72,7 +87,7 @@ export class Crc {
       const digit = rest & DIGIT_MASK;
       if (digit !== 0) crc = shifted(this.#shifts[(place << DIGIT_BITS) | digit] ?? this.#shift(place, digit), crc);
     }
-    return (crc ^ second) >>> 0;
+    return crc ^ second;
   }
 
   /** Returns the shift by `digit * 16 ** place` bytes. It is two smaller shifts in a row. */

@@ -21,16 +21,25 @@ describe.each([
     );
   });
 
+  it('goes on by a word or a byte', () => {
+    fc.assert(
+      fc.property(fc.uint8Array({ minLength: 4, maxLength: 4 }), checksum, (bytes, seed) => {
+        expect(crc.withWord(seed, Buffer.from(bytes).readInt32LE())).toBe(native(bytes, seed) | 0);
+        expect(crc.withByte(seed, bytes[0] as number)).toBe(native(bytes.subarray(0, 1), seed) | 0);
+      }),
+    );
+  });
+
   it('of two pieces follows from their own checksums, whatever the digits of the length', () => {
     const bytes = Uint8Array.from({ length: 0x11_0000 }, (_, at) => Math.imul(at, 0x9e37_79b1) >>> 24);
     const length = fc.integer({ min: 0, max: 20 }).chain((shift) => fc.integer({ min: 1, max: bytes.length >>> shift }));
     fc.assert(
       fc.property(checksum, length, (first, secondLength) => {
         const second = bytes.subarray(0, secondLength);
-        expect(crc.combine(first, native(second), secondLength)).toBe(native(second, first));
+        expect(crc.combine(first, native(second), secondLength)).toBe(native(second, first) | 0);
       }),
     );
-    expect(crc.combine(0xffff_fff0, 0, 0)).toBe(0xffff_fff0);
+    expect(crc.combine(0xffff_fff0, 0, 0)).toBe(0xffff_fff0 | 0);
   });
 
   it('of a piece of gigabytes is that of its two parts', () => {

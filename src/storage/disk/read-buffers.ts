@@ -1,26 +1,28 @@
-/** The size of a pooled buffer, which is the size of one read for a fetch. */
+/** The sizes of pooled buffers are the powers of two between these. The largest is the size of one read for a fetch. */
+const MIN_BUFFER_BYTES = 32 << 10;
 export const READ_BUFFER_BYTES = 1 << 20;
-/** The maximum number of idle buffers in the pool. */
+/** The limit on the idle buffers of one size. */
 const MAX_FREE_BUFFERS = 8;
 
 /**
- * A pool of buffers for large reads that are sent out immediately. Mapping, clearing, faulting in and collecting a fresh megabyte costs
- * more than reading into it. A buffer that is never returned is garbage collected as usual.
+ * A pool of buffers for large reads that are used at once. Mapping, clearing, faulting in and collecting fresh memory costs more than
+ * reading into it. A buffer that is never returned is garbage collected as usual.
  */
 export class ReadBuffers {
-  readonly #free: ArrayBuffer[] = [];
+  /** By size. */
+  readonly #free = new Map<number, ArrayBuffer[]>();
 
   /** Returns an uninitialized buffer of `length` bytes, or undefined if pooling does not pay for that size. */
-  acquire(length: number): Uint8Array | undefined {
-    if (length > READ_BUFFER_BYTES || length < READ_BUFFER_BYTES / 2) return undefined;
-    return new Uint8Array(this.#free.pop() ?? new ArrayBuffer(READ_BUFFER_BYTES), 0, length);
+  acquire(length: number): Uint8Array<ArrayBuffer> | undefined {
+    if (length > READ_BUFFER_BYTES || length <= MIN_BUFFER_BYTES / 2) return undefined;
+    const size = 2 ** Math.ceil(Math.log2(length));
+    return new Uint8Array(this.#free.get(size)?.pop() ?? new ArrayBuffer(size), 0, length);
   }
 
   /** Returns a buffer to the pool. Call it once per {@link acquire}, when the bytes are no longer in use. */
-  release(pooled: Uint8Array): void {
-    const { buffer } = pooled;
-    if (buffer instanceof ArrayBuffer && buffer.byteLength === READ_BUFFER_BYTES && this.#free.length < MAX_FREE_BUFFERS) {
-      this.#free.push(buffer);
-    }
+  release({ buffer }: Uint8Array<ArrayBuffer>): void {
+    const free = this.#free.get(buffer.byteLength) ?? [];
+    if (free.length < MAX_FREE_BUFFERS) free.push(buffer);
+    this.#free.set(buffer.byteLength, free);
   }
 }

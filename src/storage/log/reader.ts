@@ -48,29 +48,23 @@ export class LogReader {
   /** Returns undefined if the segment has no batch at or after the offset. */
   async #readSegment(segment: Segment, offset: number, untilOffset: number, maxBytes: number): Promise<BatchRun | 'replaced' | undefined> {
     const { readBuffers, checksums } = this.#options.context;
-    let buffer: Uint8Array | undefined;
+    const buffers: Uint8Array<ArrayBuffer>[] = [];
     const take = (length: number) => {
-      buffer = readBuffers.acquire(length);
+      const buffer = readBuffers.acquire(length);
+      if (buffer !== undefined) buffers.push(buffer);
       return buffer;
     };
-    const release = (error: unknown) => {
-      if (buffer !== undefined) readBuffers.release(buffer);
-      throw error;
-    };
-    const stored = await this.#from(segment, () => segment.readBatches(offset, maxBytes, take).catch(release));
+    const stored = await this.#from(segment, () => segment.readBatches(offset, maxBytes, take));
     if (stored === undefined || stored === 'replaced') return stored;
     const { bytes, nextOffset, damaged } = wholeBatches(stored, offset, untilOffset, checksums.crc32c);
-    if (damaged) {
-      this.#options.context.damaged(segment.base.index);
-      // Serve the batches before the damaged one. The next read starts at the damage and fails.
-      if (bytes === 0) release(this.#damaged(offset));
-    }
-    return {
-      chunks: bytes === 0 ? [] : [stored.bytes.subarray(0, bytes)],
-      bytes,
-      nextOffset,
-      release: () => readBuffers.release(stored.bytes),
-    };
+    if (damaged) this.#options.context.damaged(segment.base.index);
+    // Serve the batches before a damaged one. The next read starts at the damage and fails.
+    if (damaged && bytes === 0) throw this.#damaged(offset);
+    // The other buffers hold rows.
+    const served = buffers.find(({ buffer }) => buffer === stored.bytes.buffer);
+    for (const buffer of buffers) if (buffer !== served) readBuffers.release(buffer);
+    const chunks = bytes === 0 ? [] : [stored.bytes.subarray(0, bytes)];
+    return { chunks, bytes, nextOffset, release: () => served && readBuffers.release(served) };
   }
 
   async readEntries(fromIndex: number, maxBytes: number): Promise<Entry[]> {

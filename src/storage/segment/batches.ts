@@ -1,18 +1,10 @@
 /** Verifies record batches as they are stored in a segment, back to back. */
-import { fromWords } from '../../base/big-endian.ts';
-import {
-  BATCH_CRC_START,
-  BATCH_HEADER_BYTES,
-  BATCH_MAGIC,
-  BATCH_OVERHEAD_BYTES,
-  BatchField,
-  batchSize,
-  storedCrc,
-} from '../../record/batch.ts';
+import { viewOf } from '../../base/bytes.ts';
+import { BATCH_CRC_START, BATCH_HEADER_BYTES, BATCH_MAGIC, BATCH_OVERHEAD_BYTES, BatchField, batchSize } from '../../record/batch.ts';
 import { CASTAGNOLI } from '../../record/crc32c.ts';
 import type { Crc32c } from '../../record/types.ts';
 import { batchBaseOffsetAt, batchIntactAt, batchLengthAt, batchNextOffsetAt } from '../payload.ts';
-import { type IndexRow, isHeadOf, isInLog, RowCursor } from './rows.ts';
+import { decodeRow, INDEX_ROW_BYTES, type IndexRow, isBatchAt, isHeadOf, RowField, uint64At } from './rows.ts';
 
 /** Bytes of a segment, starting at a batch. The last batch may be truncated. */
 export interface StoredBatches {
@@ -41,52 +33,53 @@ export interface Prefix {
 export function wholeBatches(stored: StoredBatches, fromOffset: number, untilOffset: number, crc32c: Crc32c): Prefix {
   const prefix = intactHeaders(stored, fromOffset, untilOffset);
   const bytes = stored.bytes.subarray(0, prefix.bytes);
-  if (crc32c(bytes) >>> 0 === combinedCrc(bytes)) return prefix;
+  if ((crc32c(bytes) | 0) === combinedCrc(bytes)) return prefix;
   let [at, nextOffset] = [0, fromOffset];
   for (; batchIntactAt(bytes, at, batchSize(bytes, at), crc32c); at += batchSize(bytes, at)) nextOffset = batchNextOffsetAt(bytes, at);
   return { bytes: at, nextOffset, damaged: true };
 }
 
-/** Like {@link wholeBatches}, but checks only that each header matches its row. */
+/** Like {@link wholeBatches}, but checks only that each header matches its row. It makes no object for a batch. */
 function intactHeaders({ bytes, rows }: StoredBatches, fromOffset: number, untilOffset: number): Prefix {
-  const words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const [words, end] = [viewOf(bytes), bytes.length];
   let at = 0;
   let nextOffset = fromOffset;
   for (const run of rows) {
-    for (const row = new RowCursor(run); row.isAtRow; row.next()) {
-      if (!isInLog(row)) continue;
+    const fields = viewOf(run);
+    for (let row = 0, rowsEnd = run.length; row < rowsEnd; row += INDEX_ROW_BYTES) {
+      if (!isBatchAt(fields, row)) continue;
+      const length = fields.getUint32(row + RowField.length);
+      const rowNextOffset = uint64At(fields, row + RowField.nextOffset);
       // The read took all of the first batch, so that one is cut short only if the file is.
-      if (at + row.length > bytes.length) return { bytes: at, nextOffset, damaged: at === 0 };
-      if (!isStampedAs(row, words, at) && !isOfRow(row, bytes, at)) return { bytes: at, nextOffset, damaged: true };
-      if (row.nextOffset > untilOffset) return { bytes: at, nextOffset, damaged: false };
-      at += row.length;
-      nextOffset = row.nextOffset;
+      if (at + length > end) return { bytes: at, nextOffset, damaged: at === 0 };
+      // A row that repeats the 21 bytes which a batch's own checksum leaves out proves all that isOfRow does, because they include that
+      // checksum, and the caller verifies it.
+      const isStamped =
+        length >= BATCH_HEADER_BYTES &&
+        uint64At(words, at) === rowNextOffset - fields.getUint32(row + RowField.recordCount) &&
+        words.getInt32(at + BatchField.batchLength) === length - BATCH_OVERHEAD_BYTES &&
+        words.getInt32(at + BatchField.leaderEpoch) === fields.getInt32(row + RowField.term) &&
+        words.getUint8(at + BatchField.magic) === BATCH_MAGIC &&
+        words.getInt32(at + BatchField.crc) === fields.getInt32(row + RowField.payloadChecksum);
+      if (!isStamped && !isOfRow(decodeRow(run, row), bytes, at)) return { bytes: at, nextOffset, damaged: true };
+      if (rowNextOffset > untilOffset) return { bytes: at, nextOffset, damaged: false };
+      at += length;
+      nextOffset = rowNextOffset;
     }
   }
   return { bytes: at, nextOffset, damaged: false };
 }
 
-/**
- * Whether the row repeats the 21 bytes that a batch's own checksum leaves out. They include that checksum, which the caller verifies, so
- * this proves all that {@link isOfRow} does, without a checksum of the header.
- */
-function isStampedAs(row: RowCursor, words: DataView, at: number): boolean {
-  return (
-    row.length >= BATCH_HEADER_BYTES &&
-    fromWords(words.getUint32(at), words.getUint32(at + 4)) === row.nextOffset - row.recordCount &&
-    words.getUint32(at + BatchField.batchLength) === row.length - BATCH_OVERHEAD_BYTES &&
-    words.getUint32(at + BatchField.leaderEpoch) === row.term &&
-    words.getUint8(at + BatchField.magic) === BATCH_MAGIC &&
-    words.getUint32(at + BatchField.crc) === row.payloadChecksum
-  );
-}
-
-/** Returns the CRC32C that these complete batches have if each matches its own. */
+/** Returns the signed CRC32C that these complete batches have if each matches its own. */
 function combinedCrc(bytes: Uint8Array): number {
+  const words = viewOf(bytes);
   let crc = 0;
-  for (let at = 0; at < bytes.length; ) {
-    const length = batchSize(bytes, at);
-    crc = CASTAGNOLI.combine(CASTAGNOLI.of(bytes, at, at + BATCH_CRC_START, crc), storedCrc(bytes, at), length - BATCH_CRC_START);
+  for (let at = 0, end = bytes.length; at < end; ) {
+    const length = BATCH_OVERHEAD_BYTES + words.getInt32(at + BatchField.batchLength);
+    // The 21 bytes that the batch's own checksum leaves out.
+    let head = CASTAGNOLI.withByte(crc, words.getUint8(at));
+    for (let word = 1; word < BATCH_CRC_START; word += 4) head = CASTAGNOLI.withWord(head, words.getInt32(at + word, true));
+    crc = CASTAGNOLI.combine(head, words.getInt32(at + BatchField.crc), length - BATCH_CRC_START);
     at += length;
   }
   return crc;
@@ -96,7 +89,7 @@ function combinedCrc(bytes: Uint8Array): number {
  * Whether the bytes at `at` are the intact header of the row's batch. Comparing offsets is not enough, because zeros would match at the
  * start of a log.
  */
-export function isOfRow(row: IndexRow | RowCursor, bytes: Uint8Array, at: number): boolean {
+export function isOfRow(row: IndexRow, bytes: Uint8Array, at: number): boolean {
   const { length, nextOffset } = row;
   if (length < BATCH_HEADER_BYTES || batchLengthAt(bytes, at) !== length) return false;
   if (batchBaseOffsetAt(bytes, at) !== nextOffset - row.recordCount || batchNextOffsetAt(bytes, at) !== nextOffset) return false;

@@ -25,6 +25,7 @@
  */
 
 import { fromWords, readUint32, writeInt32, writeInt64 } from '../../base/big-endian.ts';
+import { viewOf } from '../../base/bytes.ts';
 import { IEEE } from '../../base/crc32.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../raft/core/entry.ts';
 import { BATCH_CRC_START, BATCH_HEADER_BYTES, storedCrc } from '../../record/batch.ts';
@@ -41,6 +42,18 @@ const ROW_VERSION = 4;
 const SPARSE_ROW_VERSION = 5;
 const NEWEST_VERSION = SPARSE_ROW_VERSION;
 const NO_TIMESTAMP = 0xffffffff;
+
+/** The positions of the fields that a fetch reads of each row. */
+export const RowField = {
+  length: 4,
+  index: 8,
+  term: 16,
+  nextOffset: 24,
+  payloadChecksum: 32,
+  recordCount: 36,
+  version: 56,
+  file: 58,
+} as const;
 
 export const PayloadFile = { log: 0, control: 1, gone: 2 } as const;
 export type PayloadFile = (typeof PayloadFile)[keyof typeof PayloadFile];
@@ -129,7 +142,7 @@ function putRest(bytes: Uint8Array, at: number, { version, file, position, maxTi
 /** Returns the row at `at`, or undefined if it is damaged. @throws DATA_DIRECTORY if a newer release wrote it. */
 export function readIndexRow(bytes: Uint8Array, at: number): IndexRow | undefined {
   if (at + INDEX_ROW_BYTES > bytes.length || !isRowIntact(bytes, at)) return undefined;
-  return new RowCursor(bytes, at).decode();
+  return decodeRow(bytes, at);
 }
 
 function isRowIntact(bytes: Uint8Array, at: number): boolean {
@@ -139,141 +152,119 @@ function isRowIntact(bytes: Uint8Array, at: number): boolean {
 /** Returns the rows before the first damaged one. The rows' checksums add up to that of the whole, so one pass checks them all. */
 export function intactRows(bytes: Uint8Array, crc32: Crc32): Uint8Array {
   const whole = bytes.subarray(0, bytes.length - (bytes.length % INDEX_ROW_BYTES));
-  let expected = 0;
-  for (let at = CHECKED_BYTES; at < whole.length; at += INDEX_ROW_BYTES)
-    expected = IEEE.of(whole, at, at + 4, IEEE.combine(expected, readUint32(whole, at), CHECKED_BYTES));
-  if (crc32(whole) >>> 0 === expected) return whole;
+  if ((crc32(whole) | 0) === combinedCrc(viewOf(whole))) return whole;
   let end = 0;
   while (isRowIntact(whole, end)) end += INDEX_ROW_BYTES;
   return whole.subarray(0, end);
 }
 
-/** Reads the fields of intact rows where they are stored, because a fetch of small batches passes thousands of rows. */
-export class RowCursor {
-  readonly #bytes: Uint8Array;
-  readonly #words: DataView;
-  /** The position of the current row. */
-  at: number;
+/** Returns the signed checksum that these rows have if each matches its own. */
+function combinedCrc(words: DataView): number {
+  let crc = 0;
+  for (let at = CHECKED_BYTES, end = words.byteLength; at < end; at += INDEX_ROW_BYTES)
+    crc = IEEE.combine(crc, IEEE.withWord(words.getInt32(at), words.getInt32(at, true)), INDEX_ROW_BYTES);
+  return crc;
+}
 
-  constructor(bytes: Uint8Array, at = 0) {
-    this.#bytes = bytes;
-    this.#words = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    this.at = at;
-  }
+/** The indexes that some consecutive rows may have. */
+export interface RowIndexes {
+  /** In a cleaned segment, each row has a higher index than the one before. In any other, it has the next. */
+  readonly isSparse: boolean;
+  /** The index of the first row, or its lowest if the rows are sparse. */
+  readonly first: number;
+  readonly last: number;
+}
 
-  get isAtRow(): boolean {
-    return this.at < this.#bytes.length;
+/** Returns the intact rows before the first misplaced one. @throws DATA_DIRECTORY if a newer release wrote one. */
+export function rowsInPlace(rows: Uint8Array, { isSparse, first, last }: RowIndexes): Uint8Array {
+  const words = viewOf(rows);
+  let at = 0;
+  for (let next = first, end = rows.length; at < end; at += INDEX_ROW_BYTES) {
+    const index = uint64At(words, at + RowField.index);
+    if (isSparseVersion(versionAt(words, at)) !== isSparse) break;
+    if (isSparse ? index < next || index > last : index !== next) break;
+    next = index + 1;
   }
+  return rows.subarray(0, at);
+}
 
-  next(): void {
-    this.at += INDEX_ROW_BYTES;
-  }
+export function uint64At(words: DataView, at: number): number {
+  return fromWords(words.getUint32(at), words.getUint32(at + 4));
+}
 
-  get index(): number {
-    return this.#u64(8);
-  }
+/** @throws DATA_DIRECTORY if a newer release wrote the row. */
+function versionAt(words: DataView, at: number): number {
+  const version = words.getUint16(at + RowField.version);
+  if (version > NEWEST_VERSION) throw newerFormat('A row of a segment', version, NEWEST_VERSION);
+  return version;
+}
 
-  get term(): number {
-    return this.#u32(16);
-  }
+function isSparseVersion(version: number): boolean {
+  return version === SPARSE_ROW_VERSION || version === FORMER_SPARSE_ROW_VERSION;
+}
 
-  get nextOffset(): number {
-    return this.#u64(24);
-  }
-
-  get recordCount(): number {
-    return this.#u32(36);
-  }
-
-  get length(): number {
-    return this.#u32(4);
-  }
-
-  get payloadChecksum(): number {
-    return this.#u32(32);
-  }
-
-  get isSparse(): boolean {
-    const version = this.#version;
-    return version === SPARSE_ROW_VERSION || version === FORMER_SPARSE_ROW_VERSION;
-  }
-
-  get file(): number {
-    return this.#u32(56) & 0xffff;
-  }
-
-  get position(): number {
-    return this.#u32(60);
-  }
-
-  get headChecksum(): number {
-    return this.#u32(64);
-  }
-
-  get headBytes(): number {
-    return this.#version >= ROW_VERSION ? BATCH_HEADER_BYTES : BATCH_CRC_START;
-  }
-
-  /** @throws DATA_DIRECTORY if a newer release wrote the row. */
-  get #version(): number {
-    const version = this.#u32(56) >>> 16;
-    if (version > NEWEST_VERSION) throw newerFormat('A row of a segment', version, NEWEST_VERSION);
-    return version;
-  }
-
-  #u32(field: number): number {
-    return this.#words.getUint32(this.at + field);
-  }
-
-  #u64(field: number): number {
-    return fromWords(this.#u32(field), this.#u32(field + 4));
-  }
-
-  /** Returns all fields of the current row. */
-  decode(): IndexRow {
-    const [bytes, at, version] = [this.#bytes, this.at, this.#version];
-    return {
-      index: this.index,
-      term: this.term,
-      kind: bytes[at + 20] as EntryKind,
-      nextOffset: this.nextOffset,
-      recordCount: this.recordCount,
-      length: this.length,
-      payloadChecksum: this.payloadChecksum,
-      chainHigh: this.#u32(40),
-      chainLow: this.#u32(44),
-      maxTimestamp: this.#u32(48) === NO_TIMESTAMP ? -1 : this.#u64(48),
-      isRunning: version >= FORMER_ROW_VERSION,
-      isSparse: this.isSparse,
-      file: this.file,
-      position: this.position,
-      headChecksum: this.headChecksum,
-      headBytes: this.headBytes,
-      header: bytes.subarray(at, at + ENTRY_HEADER_BYTES),
-    };
-  }
+/** Returns all fields of the intact row at `at`. */
+export function decodeRow(bytes: Uint8Array, at: number, words = viewOf(bytes)): IndexRow {
+  const version = versionAt(words, at);
+  return {
+    index: uint64At(words, at + RowField.index),
+    term: words.getUint32(at + RowField.term),
+    kind: bytes[at + 20] as EntryKind,
+    nextOffset: uint64At(words, at + RowField.nextOffset),
+    recordCount: words.getUint32(at + RowField.recordCount),
+    length: words.getUint32(at + RowField.length),
+    payloadChecksum: words.getUint32(at + RowField.payloadChecksum),
+    chainHigh: words.getUint32(at + 40),
+    chainLow: words.getUint32(at + 44),
+    maxTimestamp: words.getUint32(at + 48) === NO_TIMESTAMP ? -1 : uint64At(words, at + 48),
+    isRunning: version >= FORMER_ROW_VERSION,
+    isSparse: isSparseVersion(version),
+    file: words.getUint16(at + RowField.file),
+    position: words.getUint32(at + 60),
+    headChecksum: words.getUint32(at + 64),
+    headBytes: version >= ROW_VERSION ? BATCH_HEADER_BYTES : BATCH_CRC_START,
+    header: bytes.subarray(at, at + ENTRY_HEADER_BYTES),
+  };
 }
 
 /** Returns all fields of these intact rows. */
 export function decodeRows(bytes: Uint8Array): IndexRow[] {
+  const words = viewOf(bytes);
   const rows: IndexRow[] = [];
-  for (const row = new RowCursor(bytes); row.isAtRow; row.next()) rows.push(row.decode());
+  for (let at = 0; at < bytes.length; at += INDEX_ROW_BYTES) rows.push(decodeRow(bytes, at, words));
   return rows;
 }
 
-export function isInLog({ file }: IndexRow | RowCursor): boolean {
+/** Returns these intact rows from that of the first batch which ends above `offset`. */
+export function rowsFromOffset(bytes: Uint8Array, offset: number): Uint8Array {
+  const words = viewOf(bytes);
+  let at = 0;
+  while (at < bytes.length && !(isBatchAt(words, at) && uint64At(words, at + RowField.nextOffset) > offset)) at += INDEX_ROW_BYTES;
+  return bytes.subarray(at);
+}
+
+/** Whether the payload of the row at `at` is in `.log`. */
+export function isBatchAt(words: DataView, at: number): boolean {
+  return words.getUint16(at + RowField.file) === PayloadFile.log;
+}
+
+export function isInLog({ file }: IndexRow): boolean {
   return file === PayloadFile.log;
 }
 
 /** Returns the position in `.log` after the last payload of these intact rows, or undefined if they have none there. */
 export function endOfBatches(bytes: Uint8Array): number | undefined {
-  for (const row = new RowCursor(bytes, bytes.length - INDEX_ROW_BYTES); row.at >= 0; row.at -= INDEX_ROW_BYTES)
-    if (isInLog(row)) return row.position + row.length;
+  const words = viewOf(bytes);
+  for (let at = bytes.length - INDEX_ROW_BYTES; at >= 0; at -= INDEX_ROW_BYTES) {
+    if (!isBatchAt(words, at)) continue;
+    const { position, length } = decodeRow(bytes, at, words);
+    return position + length;
+  }
   return undefined;
 }
 
 /** Whether the payload at `at` begins with the bytes of the row's headChecksum. It must be complete, or hold at least a batch header. */
-export function isHeadOf(row: IndexRow | RowCursor, bytes: Uint8Array, at = 0): boolean {
+export function isHeadOf(row: IndexRow, bytes: Uint8Array, at = 0): boolean {
   const length = Math.min(row.headBytes, row.length, bytes.length - at);
   return headChecksumOf(bytes, at, length) === row.headChecksum;
 }

@@ -23,6 +23,7 @@ import { isOfRow, type StoredBatches } from './batches.ts';
 import { EXTENSIONS, SegmentFiles, type SegmentName } from './files.ts';
 import {
   BLOCK_ROWS,
+  decodeRow,
   decodeRows,
   endOfBatches,
   entryOfRow,
@@ -34,7 +35,8 @@ import {
   PayloadFile,
   payloadFileOf,
   putIndexRow,
-  RowCursor,
+  rowsFromOffset,
+  rowsInPlace,
   SparseIndex,
 } from './rows.ts';
 
@@ -63,6 +65,8 @@ export interface BatchRows {
   readonly rows: readonly IndexRow[];
   readonly bytes: Uint8Array;
 }
+
+type ReadRows = (place: number, count: number) => Promise<Uint8Array>;
 
 export class Segment {
   readonly base: SegmentName;
@@ -218,7 +222,7 @@ export class Segment {
 
   /**
    * Reads up to `bytes` stored bytes, but at least one batch, starting at the batch that holds `offset`. Returns undefined if no batch here
-   * ends above the offset. `allocate` may supply the buffer. The bytes are not verified: wholeBatches (batches.ts) determines which may
+   * ends above the offset. `allocate` may supply the buffers, also for the rows. The bytes are not verified: wholeBatches (batches.ts) determines which may
    * be served.
    */
   async readBatches(
@@ -230,18 +234,19 @@ export class Segment {
     if (block === undefined) return undefined;
     const from = block * BLOCK_ROWS;
     const count = this.#likelyRows(from, bytes, this.#rowCount / Math.max(1, this.logBytes));
-    const rows = await this.#intactRows(from, count);
-    const row = new RowCursor(rows);
-    while (row.isAtRow && !(isInLog(row) && row.nextOffset > offset)) row.next();
-    if (!row.isAtRow) {
-      if (rows.length < count * INDEX_ROW_BYTES) throw this.#corruptRow(from + rows.length / INDEX_ROW_BYTES);
+    const read = (place: number, wanted: number) => this.#intactRows(place, wanted, 0, allocate(wanted * INDEX_ROW_BYTES));
+    const found = await read(from, count);
+    const rows = rowsFromOffset(found, offset);
+    if (rows.length === 0) {
+      if (found.length < count * INDEX_ROW_BYTES) throw this.#corruptRow(from + found.length / INDEX_ROW_BYTES);
       // Only the last entry of a cleaned segment remains, and its records are gone.
       return undefined;
     }
-    const wanted = Math.min(Math.max(bytes, row.length), this.logBytes - row.position);
-    const stored = await this.#files.read('log', row.position, wanted, allocate(wanted));
-    const place = from + row.at / INDEX_ROW_BYTES;
-    return { bytes: stored, rows: await this.#rowsUntil(row.position + wanted, rows.subarray(row.at), place) };
+    const { position, length } = decodeRow(rows, 0);
+    const wanted = Math.min(Math.max(bytes, length), this.logBytes - position);
+    const stored = await this.#files.read('log', position, wanted, allocate(wanted));
+    const place = from + (found.length - rows.length) / INDEX_ROW_BYTES;
+    return { bytes: stored, rows: await this.#rowsUntil(position + wanted, rows, place, read) };
   }
 
   /** How many rows to read for that many bytes of batches. A block more is cheaper than another read. */
@@ -253,14 +258,14 @@ export class Segment {
    * Returns `first` and the rows after it, until they cover all batches that begin before `position`, and possibly a few more. Stops at a
    * damaged row. `first` begins with the row of a batch, whose number is `place`.
    */
-  async #rowsUntil(position: number, first: Uint8Array, place: number): Promise<Uint8Array[]> {
+  async #rowsUntil(position: number, first: Uint8Array, place: number, read: ReadRows): Promise<Uint8Array[]> {
     const runs = [first];
-    const start = new RowCursor(first).position;
+    const start = decodeRow(first, 0).position;
     let end = must(endOfBatches(first), 'the first row is that of a batch');
     for (let next = place + first.length / INDEX_ROW_BYTES; end < position && next < this.#rowCount; ) {
       // The rows of a queue's entries lie between those of the batches, and may be most of them.
       const wanted = this.#likelyRows(next, position - end, (next - place) / (end - start));
-      const found = await this.#intactRows(next, wanted);
+      const found = await read(next, wanted);
       runs.push(found);
       if (found.length < wanted * INDEX_ROW_BYTES) break;
       end = endOfBatches(found) ?? end;
@@ -458,11 +463,10 @@ export class Segment {
   }
 
   /** Reads rows up to the first that is damaged or misplaced. `indexBefore` is that of the row before them, if it is known. */
-  async #intactRows(from: number, count: number, indexBefore = 0): Promise<Uint8Array> {
-    const rows = intactRows(await this.#files.read('entries', from * INDEX_ROW_BYTES, count * INDEX_ROW_BYTES), this.#checksums.crc32);
-    const row = new RowCursor(rows);
-    for (let [place, before] = [from, indexBefore]; row.isAtRow && this.#isInPlace(row, place++, before); row.next()) before = row.index;
-    return rows.subarray(0, row.at);
+  async #intactRows(from: number, count: number, indexBefore = 0, buffer?: Uint8Array): Promise<Uint8Array> {
+    const stored = await this.#files.read('entries', from * INDEX_ROW_BYTES, count * INDEX_ROW_BYTES, buffer);
+    const first = this.cleaned ? Math.max(this.base.index, indexBefore + 1) : this.base.index + from;
+    return rowsInPlace(intactRows(stored, this.#checksums.crc32), { isSparse: this.cleaned, first, last: this.lastIndex });
   }
 
   /** Visits rows until one is damaged or `visit` returns false. Returns the number of rows visited. */
@@ -470,20 +474,14 @@ export class Segment {
     let [place, before] = [from, 0];
     while (place < to) {
       const end = Math.min(place + SCAN_ROWS, to);
-      for (const row = new RowCursor(await this.#intactRows(place, end - place, before)); row.isAtRow; row.next(), place++) {
-        if (!(await visit(row.decode()))) return place - from;
+      for (const row of decodeRows(await this.#intactRows(place, end - place, before))) {
+        if (!(await visit(row))) return place - from;
         before = row.index;
+        place++;
       }
       if (place < end) return place - from;
     }
     return to - from;
-  }
-
-  /** Entry i of a segment must be in row i. In a cleaned segment, each row must have a higher index than the previous one. */
-  #isInPlace({ isSparse, index }: RowCursor, place: number, indexBefore: number): boolean {
-    if (isSparse !== this.cleaned) return false;
-    if (!this.cleaned) return index === this.base.index + place;
-    return index >= this.base.index && index > indexBefore && index <= this.lastIndex;
   }
 
   async #span(rows: readonly IndexRow[], file: PayloadFile): Promise<{ start: number; bytes: Uint8Array }> {

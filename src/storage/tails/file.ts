@@ -22,7 +22,7 @@
  *   48  u32  crc32 of bytes 0 … 47
  */
 import { must } from '../../base/assert.ts';
-import { concat } from '../../base/bytes.ts';
+import { concat, viewOf } from '../../base/bytes.ts';
 import { assertNotFreed } from '../../base/counted-buffers.ts';
 import type { DiskFile } from '../../base/environment.ts';
 import { type GroupKey, readGroupKey, writeGroupKey } from '../../base/ids.ts';
@@ -159,10 +159,6 @@ export async function readRun(file: Pick<DiskFile, 'read'>, row: RunRow, crc32: 
     at += entrySize(entry);
   }
   return entries;
-}
-
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 /** Whether these bytes are all there, and end with the checksum of the others. */

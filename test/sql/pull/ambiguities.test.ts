@@ -29,7 +29,11 @@ test.for([
   ['ROUND(price)', 'x::float8', 'ROUND(price::numeric), ROUND(price::float8), ROUND(price, 0), ROUND(id / 10.0), ROUND(id)'],
   ['(AVG(price) * 2)::int', 'x::float8', 'AVG(id)::int, AVG(price::numeric)::bigint, SUM(id ORDER BY price)::int'],
   ['ROUND(rates[1])', 'x::float8', 'ROUND(sizes[1])'],
-  ['(SELECT MAX(n::bigint) FROM (SELECT price + 1 AS n FROM orders))', 'float8', '(SELECT MAX(n::int) FROM (SELECT id + 0.5 AS n FROM orders))'],
+  [
+    '(SELECT MAX(n::bigint) FROM (SELECT price + 1 AS n FROM orders))',
+    'float8',
+    '(SELECT MAX(n::int) FROM (SELECT id + 0.5 AS n FROM orders))',
+  ],
   ["JSONB_BUILD_OBJECT('p', price)->>'p'", 'ROUND(x, 2)', "JSONB_BUILD_OBJECT('p', price)->'p', TO_JSONB(price)"],
   ['TO_JSONB(ARRAY[price])::text', 'ROUND(x, 2)', 'TO_JSONB(ARRAY[id])::text, TO_JSONB(TRIM_SCALE(price))::text'],
   ['SUM(id) / COUNT(*)', 'DIV(a, b)', 'SUM(price) / COUNT(*), 100.0 * SUM(id) / COUNT(*), AVG(id) / 2'],

@@ -7,22 +7,28 @@ import { ReadBuffers } from '../../../src/storage/disk/read-buffers.ts';
 const MIB = 2 ** 20;
 
 describe('memory for large reads', () => {
-  it('is pooled only for reads of half a MiB to one MiB', () => {
+  it('is pooled only for reads of more than 16 KiB and at most 1 MiB, and wastes less than half', () => {
     const buffers = new ReadBuffers();
-    expect([MIB / 2 - 1, MIB / 2, MIB, MIB + 1].map((length) => buffers.acquire(length)?.length)).toEqual([
+    const sizesOf = (length: number) => {
+      const bytes = buffers.acquire(length);
+      return bytes && [bytes.length, bytes.buffer.byteLength];
+    };
+    expect([16_384, 16_385, MIB / 2, MIB / 2 + 1, MIB, MIB + 1].map(sizesOf)).toEqual([
       undefined,
-      MIB / 2,
-      MIB,
+      [16_385, 32_768],
+      [MIB / 2, MIB / 2],
+      [MIB / 2 + 1, MIB],
+      [MIB, MIB],
       undefined,
     ]);
   });
 
-  it('is reused after it is returned, up to eight buffers, and foreign buffers are ignored', () => {
+  it('is reused after it is returned, up to eight buffers of each size', () => {
     const buffers = new ReadBuffers();
     const take = () => must(buffers.acquire(MIB), 'room');
     const taken = Array.from({ length: 10 }, take);
     expect(new Set(taken.map(({ buffer }) => buffer)).size).toBe(10);
-    buffers.release(new Uint8Array(MIB - 1));
+    buffers.release(must(buffers.acquire(MIB / 2), 'room'));
     for (const room of taken) buffers.release(room);
     const again = Array.from({ length: 10 }, take);
     const former = new Set(taken.map(({ buffer }) => buffer));

@@ -71,10 +71,10 @@ describe.each([
         const first = batches.find(({ nextOffset }) => nextOffset > offset) as Entry;
         const from = placeOf(first);
         const due = stored.subarray(from, from + Math.max(bytes, first.payload.length));
-        const room = new Uint8Array(200_000);
-        const read = await segment.readBatches(offset, bytes, (length) => room.subarray(0, length));
-        expect(Buffer.compare(read?.bytes ?? room, due), `${bytes} bytes from ${offset}`).toBe(0);
-        expect(read?.bytes.buffer).toBe(room.buffer);
+        const given: Uint8Array[] = [];
+        const read = await segment.readBatches(offset, bytes, (length) => given[given.push(new Uint8Array(length).fill(7)) - 1]);
+        expect(Buffer.compare(read?.bytes ?? Buffer.alloc(0), due), `${bytes} bytes from ${offset}`).toBe(0);
+        expect(given.some(({ buffer }) => buffer === read?.bytes.buffer)).toBe(true);
         const begun = batches.filter((entry) => placeOf(entry) >= from && placeOf(entry) < from + due.length);
         expect(
           batchRows(read)
