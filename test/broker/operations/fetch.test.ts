@@ -228,6 +228,42 @@ it('counts a read at its full size from its start, and the records until they ar
   expect(memory.bytes).toBe(0);
 });
 
+/** Each partition's reads wait until the test calls the function that they add to the list. */
+function holdReads(): (() => void)[] {
+  const held: (() => void)[] = [];
+  for (const partition of partitions) {
+    const read = partition.read.bind(partition);
+    partition.read = (...args) => new Promise<void>((resolve) => held.push(resolve)).then(() => read(...args));
+  }
+  return held;
+}
+
+it('reads partitions together, and gives the room to the first of them, whichever ends first', async () => {
+  for (const partition of [0, 1, 2]) append(partition);
+  const [held, memory] = [holdReads(), new CountedMemory()];
+  const positions = [0, 1, 2].map((partition) => at(partition, { maxBytes: 10 }));
+  const asked = await ask(positions, { maxBytes: 30, memory });
+  expect([held.length, memory.bytes]).toEqual([3, 30]);
+  for (const end of held.toReversed()) await settled().then(end);
+  await settled();
+  expect([bytesOf(asked), memory.bytes]).toEqual([[1, 0, 0], RECORD_BYTES]);
+});
+
+it.for(['a producer waits', 'memory is short', 'two full reads would not fit'])('reads one partition at a time if %s', async (why) => {
+  for (const partition of [0, 1]) append(partition);
+  const [held, memory] = [holdReads(), new CountedMemory()];
+  if (why === 'a producer waits') context.produceLoad.began(1);
+  if (why === 'memory is short') memory.room = 'short';
+  const positions = [0, 1].map((partition) => at(partition, { maxBytes: 1_000 }));
+  const asked = await ask(positions, { memory, maxBytes: why === 'two full reads would not fit' ? 1_999 : 2_000 });
+  for (const started of [1, 2]) {
+    expect(held).toHaveLength(started);
+    held.at(-1)?.();
+    await settled();
+  }
+  expect(bytesOf(asked)).toEqual([1, 1]);
+});
+
 it('reads nothing while there is no memory, and goes on when there is some', async () => {
   const memory = Object.assign(new CountedMemory(), { room: 'none' as FetchMemory['room'] });
   append(0, 2);

@@ -24,6 +24,8 @@ export const MAX_FETCH_BYTES = 16 * 1024 * 1024;
 export const SHORT_FETCH_BYTES = 256 * 1024;
 /** How often a fetch looks for memory while there is none. */
 export const MEMORY_CHECK_MS = 100;
+/** How many partitions one fetch reads at a time. */
+const CONCURRENT_READS = 4;
 /** About what a fetch costs after a wait: for itself, and for each of its partitions. */
 const RESUME_MS = 0.1;
 const RESUME_PARTITION_MS = 0.003;
@@ -125,6 +127,14 @@ class Fetching<P extends FetchPosition> implements Fetched<P> {
     this.bytes += bytes;
     this.nextOffset = nextOffset;
   }
+}
+
+/** A read in flight, of about `bytes`. */
+interface Read<P extends FetchPosition> {
+  readonly one: Fetching<P>;
+  readonly bytes: number;
+  readonly isOld: boolean;
+  readonly outcome: Promise<TransactionalRun | { readonly error: unknown }>;
 }
 
 /** The fetches of one connection. */
@@ -253,14 +263,27 @@ class DelayedFetch<P extends FetchPosition> {
   /** Reads all available data, up to the caller's limits. */
   async read(): Promise<void> {
     for (const position of this.#woken.splice(0)) this.partitions.push(this.#open(position));
-    for (const one of this.partitions) {
+    for (let at = 0; at < this.partitions.length; ) {
       this.#lacksMemory = this.#memory.room === 'none';
       if (this.#lacksMemory || this.pendingBytes >= this.#maxBytes()) return;
-      if (this.#hasMore(one)) await this.#readFrom(one);
+      const reads: Read<P>[] = [];
+      let room = this.#maxBytes() - this.pendingBytes;
+      for (let one = this.partitions[at]; one !== undefined && this.#mayJoin(reads, one, room); one = this.partitions[++at]) {
+        const read = this.#hasMore(one) ? this.#begin(one, Math.max(1, Math.min(one.left, room))) : undefined;
+        if (read !== undefined) reads.push(read);
+        room -= read?.bytes ?? 0;
+      }
+      if (reads.length > 0) await this.#finish(reads);
       // Each further partition would read a batch only to drop it. But one huge batch must not keep other partitions out of a response that
       // has room.
-      if (one.isFull && 2 * this.pendingBytes >= this.#maxBytes()) return;
+      if (reads.some(({ one }) => one.isFull) && 2 * this.pendingBytes >= this.#maxBytes()) return;
     }
+  }
+
+  /** Reads run together only if all may be full. While producers wait, the disk's other threads are theirs. */
+  #mayJoin(reads: readonly Read<P>[], { left }: Fetching<P>, room: number): boolean {
+    if (reads.length === 0) return true;
+    return reads.length < CONCURRENT_READS && left <= room && this.#memory.room === 'ample' && !this.#context.produceLoad.hasInFlight;
   }
 
   /** Resolves when there may be more to read, or when the time is up. */
@@ -400,27 +423,35 @@ class DelayedFetch<P extends FetchPosition> {
     this.#memory.add(run.bytes);
   }
 
-  /** Hundreds of reads may start before the first one ends, so each counts from its start. */
-  async #reserving<T>(bytes: number, read: Promise<T>): Promise<T> {
-    this.#memory.add(bytes);
-    try {
-      return await read;
-    } finally {
-      this.#memory.add(-bytes);
-    }
-  }
-
-  async #readFrom(one: Fetching<P>): Promise<void> {
+  /** Returns undefined if the read must yield to producers. */
+  #begin(one: Fetching<P>, bytes: number): Read<P> | undefined {
     const partition = one.partition as Partition;
-    const bytes = Math.max(1, Math.min(one.left, this.#maxBytes() - this.pendingBytes));
     const isOld = bytesBehind(partition.replica.log, one.nextOffset) > OLD_DATA_BYTES;
     if (isOld && !this.#catchUpReads.begin(this.#resumed, bytes)) {
       this.#isHeldBack = true;
-      return;
+      return undefined;
     }
     this.#load.reads++;
-    try {
-      const run = await this.#reserving(bytes, partition.read(one.nextOffset, bytes, this.#params.isolation));
+    // Hundreds of reads may start before the first one ends, so each counts from its start.
+    this.#memory.add(bytes);
+    const outcome = partition.read(one.nextOffset, bytes, this.#params.isolation).catch((error: unknown) => ({ error }));
+    return { one, bytes, isOld, outcome };
+  }
+
+  /** Takes the results in the order of their partitions. */
+  async #finish(reads: readonly Read<P>[]): Promise<void> {
+    let defect: { readonly error: unknown } | undefined;
+    for (const { one, bytes, isOld, outcome } of reads) {
+      const run = await outcome;
+      this.#load.reads--;
+      this.#memory.add(-bytes);
+      if ('error' in run) {
+        // Return the valid data that was already read, without the rest. An immediate retry would spin for as long as the read fails.
+        if (one.bytes === 0) one.error = run.error;
+        else if (run.error instanceof FlotillaError) one.isFull = true;
+        else defect = run;
+        continue;
+      }
       const fits = this.#fits(one, run.bytes);
       if (isOld) this.#catchUpReads.refund(bytes - (fits ? run.bytes : 0));
       if (fits) this.#take(one, run);
@@ -428,14 +459,8 @@ class DelayedFetch<P extends FetchPosition> {
         one.isFull = true;
         run.release?.();
       }
-    } catch (error) {
-      // Return the valid data that was already read, without the rest. An immediate retry would spin for as long as the read fails.
-      if (one.bytes === 0) one.error = error;
-      else if (!(error instanceof FlotillaError)) throw error;
-      else one.isFull = true;
-    } finally {
-      this.#load.reads--;
     }
+    if (defect !== undefined) throw defect.error;
   }
 }
 
