@@ -172,7 +172,8 @@ export class HotKeys {
     // The cost depends on the decompressed size.
     let bytes = 0;
     try {
-      const { payload, records } = decodeRecordsOf(batch, { compression, maxBytes: MAX_DECOMPRESSED_BYTES }, readBatchHeader(batch));
+      const options = { compression, maxBytes: MAX_DECOMPRESSED_BYTES, borrows: true };
+      const { payload, records } = decodeRecordsOf(batch, options, readBatchHeader(batch));
       bytes = payload.length;
       for (const { key } of records) sketch.add(key);
     } catch (error) {

@@ -2,10 +2,10 @@
  * Reads Kafka's primitive types from a request (protocol guide, "Protocol Primitive Types"). Every length is checked against the remaining
  * bytes before memory is allocated.
  */
+import { UUID_BYTES, uuidAt } from './uuids.ts';
 
 /** Limit across all arrays of a message, because an element of a few bytes becomes an object many times that size. */
 const MAX_ELEMENTS = 1_000_000;
-const UUID_BYTES = 16;
 const TWO_32 = 2 ** 32;
 
 /** The bytes are not a valid message. Later bytes on the connection cannot be trusted, so it must end. */
@@ -58,8 +58,7 @@ export class WireReader {
 
   /** As 32 hex digits. */
   uuid(): string {
-    const at = this.#take(UUID_BYTES);
-    return this.#bytes.toString('hex', at, at + UUID_BYTES);
+    return uuidAt(this.#bytes, this.#take(UUID_BYTES));
   }
 
   uvarint(): number {
@@ -74,7 +73,7 @@ export class WireReader {
 
   string(length: number): string {
     const at = this.#take(length);
-    return this.#bytes.toString('utf8', at, at + length);
+    return length === 0 ? '' : this.#bytes.toString('utf8', at, at + length);
   }
 
   /** A view of the message's own bytes. */

@@ -1,6 +1,7 @@
 /** Writes Kafka's primitive types. Record batches are passed on as they are, without a copy. */
 import { Buffer } from 'node:buffer';
 import { appended } from '../../base/lists.ts';
+import { UUID_BYTES, writeUuid } from './uuids.ts';
 
 const FIRST_BYTES = 256;
 const TWO_32 = 2 ** 32;
@@ -55,8 +56,8 @@ export class WireWriter {
 
   /** 32 hex digits. */
   uuid(value: string): void {
-    const at = this.#take(16);
-    this.#open.write(value, at, 'hex');
+    const at = this.#take(UUID_BYTES);
+    writeUuid(this.#open, at, value);
   }
 
   uvarint(value: number): void {
