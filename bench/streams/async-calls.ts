@@ -6,12 +6,14 @@ import { checkOutput, fillOrders } from './topics.ts';
 
 /** The loop needs about two seconds for this many. */
 const CALLS_PER_PLACE = 800;
+/** With fewer, the instance is still compiling its code in the half that counts. */
+const MIN_CALLS = 40_000;
 
 /** All take turns. With `beside`, that checkout runs too. */
 export async function noteAsync(bench: Bench, concurrencies: readonly number[], beside: string | undefined): Promise<void> {
   const { client, figures, instances, isSmoke } = bench;
   for (const concurrency of concurrencies) {
-    const [input, records] = [`calls-${concurrency}`, concurrency * (isSmoke ? 50 : CALLS_PER_PLACE)];
+    const [input, records] = [`calls-${concurrency}`, isSmoke ? 50 * concurrency : Math.max(MIN_CALLS, CALLS_PER_PLACE * concurrency)];
     await fillOrders(client, input, records);
     const sides = (beside === undefined ? [undefined] : [undefined, beside]).map((checkout) => ({ checkout, rates: [] as number[] }));
     const loops: number[] = [];

@@ -96,6 +96,28 @@ test('records of the wrong shape are passed over', () =>
     ]);
   }));
 
+test('an async step takes only the records that it will soon call, and goes on behind a call that hangs', () =>
+  withCluster(async (cluster, client) => {
+    const [first, others] = [Promise.withResolvers<number>(), Promise.withResolvers<number>()];
+    let [taken, called] = [0, 0];
+    const application = defineStreams('app', (from) => {
+      const call = () => (++called === 1 ? first.promise : others.promise);
+      const stream = from.stream(input!).peek(() => void taken++);
+      stream.mapAsync('call', call, { concurrency: 4, timeout: '1h' }).to(out!);
+    });
+    await Promise.all(Array.from({ length: 50 }, (_, at) => client.producer().send('in', { key: `k${at}`, value: '1', partition: 0 })));
+    using instances = new Instances(cluster, application);
+    await instances.start(1);
+    await sleep(2_000);
+    expect([taken, called]).toEqual([8, 4]);
+    others.resolve(1);
+    await sleep(10);
+    expect([taken, called]).toEqual([32, 32]);
+    first.resolve(1);
+    await sleep(10);
+    expect(called).toBe(50);
+  }));
+
 test.for([
   ['streams-stalled', false],
   ['streams-waiting', true],

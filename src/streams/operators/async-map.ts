@@ -84,7 +84,7 @@ class Semaphore {
 }
 
 export class AsyncMap implements Operator {
-  readonly calls: Calls & { pending: number };
+  readonly calls: Calls & { pending: number; queued: number };
   readonly #step: Step;
   readonly #shape: AsyncShape;
   readonly #items: Codec<Item>;
@@ -100,8 +100,9 @@ export class AsyncMap implements Operator {
   #isWaking = false;
 
   constructor(step: Step, shape: AsyncShape) {
+    const { concurrency } = shape;
     const oldestWatermark = () => this.#calls.get(this.#head.value)?.watermark;
-    this.calls = { pending: 0, maxPending: shape.concurrency * PENDING_PER_CALL, oldestWatermark };
+    this.calls = { pending: 0, maxPending: concurrency * PENDING_PER_CALL, queued: 0, maxQueued: concurrency, oldestWatermark };
     this.#step = step;
     this.#shape = shape;
     this.#items = parkedItems(shape.keys ?? computedKeys, shape.values);
@@ -109,7 +110,7 @@ export class AsyncMap implements Operator {
     this.#watermarks = step.usesWatermarks ? step.store.section('w', texts) : undefined;
     this.#head = step.store.counter('head');
     this.#tail = step.store.counter('tail');
-    this.#semaphore = step.shared(() => new Semaphore(shape.concurrency, step.environment));
+    this.#semaphore = step.shared(() => new Semaphore(concurrency, step.environment));
     onAbort(step.signal, () => {
       for (const call of this.#calls.values()) this.#interrupt(call, abortError(step.signal), step.signal.reason);
     });
@@ -156,8 +157,16 @@ export class AsyncMap implements Operator {
     this.calls.pending++;
     const previous = id === undefined ? undefined : this.#lastCalls.get(id);
     if (id !== undefined) this.#lastCalls.set(id, call);
-    if (previous === undefined) this.#semaphore.acquire(() => this.#run(call));
+    if (previous === undefined) this.#queue(call);
     else previous.follower = call;
+  }
+
+  #queue(call: Call): void {
+    this.calls.queued++;
+    this.#semaphore.acquire(() => {
+      if (this.calls.queued-- === this.calls.maxQueued) this.#wakeSoon();
+      this.#run(call);
+    });
   }
 
   #run(call: Call): void {
@@ -195,10 +204,15 @@ export class AsyncMap implements Operator {
     call.running = undefined;
     call.outcome = outcome;
     this.#semaphore.release();
-    if (follower !== undefined) this.#semaphore.acquire(() => this.#run(follower));
+    if (follower !== undefined) this.#queue(follower);
     else if (id !== undefined) this.#lastCalls.delete(id);
-    // Results go on in order, so only the oldest gives the task work. One turn of the task serves all that end together.
-    if (call.number !== this.#head.value || this.#isWaking) return;
+    // Results go on in order, so only the oldest gives the task work.
+    if (call.number === this.#head.value) this.#wakeSoon();
+  }
+
+  /** One turn of the task serves all calls that end together. */
+  #wakeSoon(): void {
+    if (this.#isWaking) return;
     this.#isWaking = true;
     this.#step.environment.nextTurn(() => {
       this.#isWaking = false;

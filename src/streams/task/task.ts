@@ -145,7 +145,7 @@ export class Task implements StepOwner {
 
   /** True while an async step should get no more records. */
   get isBlocked(): boolean {
-    for (const { pending, maxPending } of this.#calling) if (pending >= maxPending) return true;
+    for (const calls of this.#calling) if (calls.pending >= calls.maxPending || calls.queued >= calls.maxQueued) return true;
     return false;
   }
 

@@ -69,6 +69,9 @@ export interface Calls {
   /** The number of calls whose results have not been passed on, and the most that there should be. */
   readonly pending: number;
   readonly maxPending: number;
+  /** The same for those that wait only for a free place. More would start no sooner, and each commit would have to store them. */
+  readonly queued: number;
+  readonly maxQueued: number;
   /** The watermark at which the oldest of them began. */
   oldestWatermark(): number | undefined;
 }
