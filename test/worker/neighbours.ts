@@ -13,7 +13,7 @@ import { TemporaryDirectory, until } from '../processes.ts';
 import { partsOf, writeFiles } from './parts.ts';
 import { create, statusOf } from './processes.ts';
 
-const ACTOR = `import { threadId } from 'node:worker_threads';
+const ACTOR = `import { resourceLimits, threadId } from 'node:worker_threads';
 import { defineSource } from 'flotilla/connect';
 const kept = [];
 const acts = {
@@ -28,7 +28,7 @@ export default defineSource({
   name: 'actor', doc: 'A test.',
   config: { act: { type: 'string', doc: 'What to do.' }, pin: { type: 'password', doc: 'A secret.' } },
   tasks({ log }) {
-    log.info('test.planned', { threadId, text: 'hunter2 and swordfish', hasUsersCode: globalThis.hasUsersCode === true });
+    log.info('test.planned', { threadId, youngMb: resourceLimits.maxYoungGenerationSizeMb, text: 'hunter2 and swordfish', hasUsersCode: globalThis.hasUsersCode === true });
     return [{}];
   },
   async *read({ name, config, log, sleep, offset }) {

@@ -29,6 +29,7 @@ export interface Attempt extends Access {
   readonly supervisor: Supervisor;
   readonly progress: Progress;
   readonly sessionTimeoutMs: number;
+  readonly backlogBytes: number;
   /** Fires when the job is to stop. It then finishes the work in hand. */
   readonly stopping: AbortSignal;
   /** Fires when the time for that is over, or the attempt has ended. */

@@ -1,6 +1,6 @@
 /** Passes work from a loop that reads to a loop that writes. The writer takes all that has arrived, so its batches follow the load. */
 export class Backlog<Item> {
-  readonly #maxWeight: number;
+  readonly maxWeight: number;
   #items: Item[] = [];
   #weight = 0;
   #isEnded = false;
@@ -8,7 +8,7 @@ export class Backlog<Item> {
   #changed: PromiseWithResolvers<void> | undefined;
 
   constructor(maxWeight: number) {
-    this.#maxWeight = maxWeight;
+    this.maxWeight = maxWeight;
   }
 
   /** Resolves when there is room for more. Returns false if the backlog has ended. */
@@ -17,7 +17,7 @@ export class Backlog<Item> {
     this.#items.push(item);
     this.#weight += weight;
     this.#wake();
-    while (this.#weight >= this.#maxWeight && !this.#isEnded) await this.#wait();
+    while (this.#weight >= this.maxWeight && !this.#isEnded) await this.#wait();
     return !this.#isEnded;
   }
 

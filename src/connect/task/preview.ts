@@ -113,6 +113,7 @@ export async function preview(platform: PreviewPlatform, request: PreviewRequest
     stopping: signal,
     end() {},
     sessionTimeoutMs: 0,
+    backlogBytes: 0,
     supervisor: { ...NO_SUPERVISOR, permit },
     reread: async () => attempt.resolved,
     resolved: { ...own, converters },

@@ -32,6 +32,8 @@ export interface JobPlatform extends Access, ConfigSources {
   readonly system: System;
   /** The session timeout of a sink's group, in milliseconds. */
   readonly sessionTimeoutMs: number;
+  /** How many bytes a task reads ahead of what it stores. Default: 2 MiB. */
+  readonly backlogBytes?: number | undefined;
   /** Ends the work in hand at once. A simulated process needs it, because its death does not close a connector's real sockets. */
   readonly killed?: AbortSignal | undefined;
 }
@@ -43,6 +45,7 @@ const RECOVERED_MS = 5_000;
 /** How long a refused job waits for a new secret. Kubernetes takes over a minute to update a mounted one. */
 const SECRET_WAIT_MS = 120_000;
 const SECRET_POLL_MS = 1_000;
+const BACKLOG_BYTES = 2 << 20;
 const MAX_TRACE = 8_000;
 
 /** Implements `JobHost.run`. */
@@ -89,7 +92,7 @@ async function whilePermitted({ environment }: Access, guard: Guard, stopping: A
 }
 
 async function keepRunning(platform: JobPlatform, job: Job, config: JobConfig, supervisor: Supervisor, stopping: AbortSignal) {
-  const { client, environment, system, sessionTimeoutMs } = platform;
+  const { client, environment, system, sessionTimeoutMs, backlogBytes = BACKLOG_BYTES } = platform;
   const { first, hasPlaceholders, redact, reread } = config;
   const log = redacting(platform.log.child({ connector: job.connector, task: job.task?.number }), redact);
   const pluginVersion = first.plugin.version ?? RELEASE;
@@ -99,7 +102,8 @@ async function keepRunning(platform: JobPlatform, job: Job, config: JobConfig, s
     job.warningsById,
   );
   const rights = new Rights(platform, job.owner);
-  const lasting = { client, environment, log, system, sessionTimeoutMs, job, reread, redact, rights, supervisor, progress, stopping };
+  const outside = { client, environment, log, system, sessionTimeoutMs, backlogBytes };
+  const lasting = { ...outside, job, reread, redact, rights, supervisor, progress, stopping };
   // A wait in vain is followed by one more try, because the other system may have got the secret later than the worker.
   let noWaitUntilMs = hasPlaceholders ? Number.NEGATIVE_INFINITY : Number.POSITIVE_INFINITY;
   try {

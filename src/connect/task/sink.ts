@@ -25,9 +25,8 @@ import { missingOf, missingWarning, NO_MATCH, topicsOf } from './sink-topics.ts'
 import { aborted } from './waits.ts';
 
 const DEFAULT_BATCH_SIZE = 500;
-const MAX_BACKLOG_BYTES = 2 << 20;
-/** A batch weighs at least this much, so that the subscription's `maxUnacknowledged` is never reached. */
-const MIN_WEIGHT = 1 << 10;
+/** The backlog holds at most this many batches, so that the subscription's `maxUnacknowledged` is never reached. */
+const MAX_BATCHES = 2_048;
 /** A write ends at this size whatever the batch size, so that large records do not fill the memory. */
 const MAX_WRITE_BYTES = 8 << 20;
 /** How many records are converted during a flush. */
@@ -67,7 +66,7 @@ export async function runSink(attempt: Attempt): Promise<void> {
 
 /** Resolves when the task is to stop, or when `topics.regex` matches other topics. */
 async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer: SinkWriter): Promise<void> {
-  const { client, job, environment, progress, stopping, sessionTimeoutMs } = attempt;
+  const { client, job, environment, progress, stopping, sessionTimeoutMs, backlogBytes } = attempt;
   const topics = await topicsOf(attempt, sink);
   if (topics.length === 0) {
     showMissing(attempt, [], NO_MATCH);
@@ -77,7 +76,7 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     group,
     sessionTimeoutMs,
     ack: 'manual',
-    creditBytes: MAX_BACKLOG_BYTES,
+    creditBytes: backlogBytes,
     clientId: `connector-consumer-${job.connector}-${job.task?.number}`,
     from: sink['consumer.override.auto.offset.reset'] === 'latest' ? 'end' : 'beginning',
     isolation: sink['consumer.override.isolation.level'],
@@ -86,7 +85,7 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
   });
   const lag = () => subscription.lag + writer.unwritten + writer.held.count;
   progress.lag = lag;
-  const backlog = new Backlog<ReceivedBatch>(MAX_BACKLOG_BYTES);
+  const backlog = new Backlog<ReceivedBatch>(backlogBytes);
   const ahead = writer.newReadAhead();
   const done = new AbortController();
   const release = stopping.aborted ? backlog.end() : onAbort(stopping, () => backlog.end());
@@ -116,7 +115,7 @@ async function receive(subscription: Subscription<ReceivedRecord>, backlog: Back
   for await (const batch of subscription.batches()) {
     writer.unwritten += batch.header.recordCount;
     ahead.add(batch);
-    if (!(await backlog.add(batch, Math.max(MIN_WEIGHT, batch.bytes.length)))) return;
+    if (!(await backlog.add(batch, Math.max(backlog.maxWeight / MAX_BATCHES, batch.bytes.length)))) return;
   }
 }
 

@@ -43,7 +43,6 @@ interface Queue {
   readonly losses: SourceLosses;
 }
 
-const MAX_BACKLOG_BYTES = 2 << 20;
 /** What an empty batch costs in memory. */
 const OVERHEAD = 1_000;
 /** A batch's header and a record's framing, which count towards `max.message.bytes`. */
@@ -60,7 +59,7 @@ export async function runSource(attempt: Attempt): Promise<void> {
     transactionTimeoutMs: TRANSACTION_TIMEOUT_MS,
     compression: source['producer.override.compression.type'],
   });
-  const backlog = new Backlog<Converted>(MAX_BACKLOG_BYTES);
+  const backlog = new Backlog<Converted>(attempt.backlogBytes);
   const releases = [stopping, attempt.signal].map((signal) => onAbort(signal, () => backlog.end()));
   let batches: AsyncIterator<SourceBatch> | undefined;
   try {

@@ -17,6 +17,7 @@ interface Shared {
   readonly thread: PluginThread;
   readonly runs: Map<number, Run>;
   readonly first: Member;
+  readonly isLarge: boolean;
   /** Whether a second connector has ever run in it. Even one that has left may have left a timer or a leak behind. */
   wasShared: boolean;
 }
@@ -36,6 +37,8 @@ const BALANCE_MS = 5_000;
 /** A shared thread may be blocked for this part of the stall timeout. Then it is split, which fails no task. */
 const SHARED_STALL_PART = 1 / 6;
 const MIN_STALL_MS = 1_000;
+/** A thread with more connectors is for small pipelines, and its memory counts for more than its speed. */
+const MAX_LARGE_MEMBERS = 4;
 const SIBLING_HUNG = new FlotillaError('CLOSED', 'Another job of this thread did not stop.');
 
 export class JobThreads implements JobHost {
@@ -102,7 +105,11 @@ export class JobThreads implements JobHost {
   }
 
   #threadOf(member: Member): Shared {
-    const shared = this.#byGroup.get(member.group) ?? this.#start(member);
+    const known = this.#byGroup.get(member.group);
+    // V8 fixes a thread's sizes at its start, so the jobs finish their work in hand and go on in a small one.
+    const isCrowded = known?.isLarge === true && member.group.members.size > MAX_LARGE_MEMBERS;
+    const shared = known === undefined || isCrowded ? this.#start(member) : known;
+    if (isCrowded) for (const { stop } of known.runs.values()) stop.abort();
     if (member.key !== shared.first.key) {
       shared.wasShared = true;
       shared.thread.stallTimeoutMs = Math.max(MIN_STALL_MS, Math.round(this.#options.stallTimeoutMs * SHARED_STALL_PART));
@@ -114,7 +121,10 @@ export class JobThreads implements JobHost {
     const { group } = first;
     const runs = new Map<number, Run>();
     const supervisorOf = (id: number) => runs.get(id)?.supervisor;
-    const thread = new PluginThread(`connector ${first.name}`, this.#options, {
+    const large = [...this.#byGroup.values()].filter(({ isLarge }) => isLarge);
+    const isLarge = large.length < Math.min(this.#options.threads, this.#options.cores) && group.members.size <= MAX_LARGE_MEMBERS;
+    const options = { ...this.#options, settings: { ...this.#options.settings, isLarge } };
+    const thread = new PluginThread(`connector ${first.name}`, options, {
       report: ({ id, report }) => supervisorOf(id)?.report(report),
       isCurrent: async (id) => (await supervisorOf(id)?.isCurrent()) ?? false,
       countLosses: async ({ id, updates }) => supervisorOf(id)?.countLosses(updates),
@@ -122,7 +132,7 @@ export class JobThreads implements JobHost {
       permit: ({ id, uses }) => supervisorOf(id)?.permit(uses) ?? NO_PERMIT(),
       claimThread: async (id) => this.#claim(shared, runs.get(id)),
     });
-    const shared: Shared = { thread, runs, first, wasShared: false };
+    const shared: Shared = { thread, runs, first, isLarge, wasShared: false };
     thread.onEnd = () => this.#ended(group, shared);
     this.#byGroup.set(group, shared);
     this.#balancing ??= setInterval(() => this.#balance(), BALANCE_MS).unref();
@@ -130,7 +140,11 @@ export class JobThreads implements JobHost {
   }
 
   /** It is called before the thread's jobs learn of the end, so they find their new groups. */
-  #ended(group: Group, { thread: { failure }, first, wasShared }: Shared): void {
+  #ended(group: Group, shared: Shared): void {
+    // Another thread has taken its place.
+    if (this.#byGroup.get(group) !== shared) return;
+    const { first, wasShared } = shared;
+    const { failure } = shared.thread;
     this.#byGroup.delete(group);
     if (this.#byGroup.size === 0) {
       clearInterval(this.#balancing);

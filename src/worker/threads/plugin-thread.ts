@@ -21,8 +21,10 @@ export interface ThreadOptions {
   readonly log: Logger;
 }
 
-/** With half of this, a busy thread's batches outlive two collections, and it needs up to twice the CPU. More gains nothing. */
+/** With half of this, a busy thread's batches outlive two collections, and it needs up to twice the CPU. */
 const YOUNG_GENERATION_MB = 24;
+/** Each collection copies the batches in hand. With this size, a busy thread is up to two fifths faster, and a quiet one 20 MB larger. */
+const LARGE_YOUNG_GENERATION_MB = 96;
 /** Buffers that are garbage count until the next collection, so one look is not enough. */
 const BEATS_OVER_LIMIT = 3;
 /** A thread that has not begun to beat runs no plugin yet. It may be compiling on a busy machine. */
@@ -58,7 +60,8 @@ export class PluginThread {
   constructor(name: string, options: ThreadOptions, supervisors: Partial<SupervisorCalls> = {}) {
     const { entry, settings, services, memoryLimitMb, log } = options;
     const { url, ...start } = entry;
-    const resourceLimits = { maxOldGenerationSizeMb: memoryLimitMb, maxYoungGenerationSizeMb: YOUNG_GENERATION_MB };
+    const maxYoungGenerationSizeMb = settings.isLarge ? LARGE_YOUNG_GENERATION_MB : YOUNG_GENERATION_MB;
+    const resourceLimits = { maxOldGenerationSizeMb: memoryLimitMb, maxYoungGenerationSizeMb };
     this.#options = options;
     this.stallTimeoutMs = options.stallTimeoutMs;
     this.#worker = new Worker(url, { ...start, name, workerData: settings, resourceLimits });

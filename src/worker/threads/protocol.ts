@@ -21,6 +21,8 @@ export interface ThreadSettings {
   readonly places: PluginPlaces;
   readonly defaults: RawConfig;
   readonly sessionTimeoutMs: number;
+  /** Whether the thread may use more memory, to be faster. Default: false. */
+  readonly isLarge?: boolean;
   /** Shared memory. Its one element is the place of the log's level in {@link LOG_LEVELS}. */
   readonly logLevel: Uint8Array;
 }

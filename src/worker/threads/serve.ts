@@ -18,6 +18,9 @@ import { Scope } from './scope.ts';
 import { SeenSecrets } from './seen-secrets.ts';
 import { capture } from './thread-log.ts';
 
+/** A transaction or a flush costs the same whatever it holds, so a busy task gains up to a third from this. */
+const LARGE_BACKLOG_BYTES = 8 << 20;
+
 /** Answers the main thread's calls until it terminates this thread. */
 export function serve(importModule: ImportModule): void {
   new Server(workerData as ThreadSettings, importModule).start();
@@ -122,8 +125,9 @@ class Server {
     };
     const plugins = this.#plugins.guardedBy(() => this.#worker.call('claimThread', id));
     const [client] = await abortable(Promise.all([scope.connect(), scope.learn(job.config, plugins, supervisor.permit)]), signal);
-    const { sessionTimeoutMs } = this.#settings;
-    await runJob({ ...scope.platformWith(plugins), client, sessionTimeoutMs }, job, supervisor, signal);
+    const { sessionTimeoutMs, isLarge } = this.#settings;
+    const backlogBytes = isLarge ? LARGE_BACKLOG_BYTES : undefined;
+    await runJob({ ...scope.platformWith(plugins), client, sessionTimeoutMs, backlogBytes }, job, supervisor, signal);
   }
 
   #permit(id: number): Permit {
