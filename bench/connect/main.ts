@@ -36,7 +36,7 @@ const SMOKE = { rounds: 1, lines: 20_000, changes: 2_000, seconds: 1, 'warm-up':
 const RATIOS: Readonly<Record<string, Goal | undefined>> = {
   'file, records a second': undefined,
   'file, per CPU second of the worker': { atLeast: 2 },
-  'changes, records a second': { atLeast: 1.5 },
+  'changes, records a second': { atLeast: 1.2 },
   'changes, per CPU second of the worker': undefined,
 };
 

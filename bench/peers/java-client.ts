@@ -15,6 +15,11 @@ export class JavaClient extends RemoteClient {
     return new JavaClient(new ClientProcess([...JAVA, '-cp', classPath, 'Loads', bootstrap, String(RECORD_BYTES)]));
   }
 
+  /** Sets a key of all brokers, while they run. */
+  async configure(key: string, value: string): Promise<void> {
+    await this.program.request('configure', key, value);
+  }
+
   /** Produces as fast as possible, without keys. `file` holds one value per line. */
   async produce(
     topic: string,

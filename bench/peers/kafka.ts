@@ -11,10 +11,7 @@ const JAVA = [...IN_OWN_SESSION, 'java', '-Xmx1g', '-XX:+UseG1GC', '-Dorg.slf4j.
 /** The brokers share one machine, so each has fewer threads than by default. */
 const SETTINGS = ['num.network.threads=2', 'num.io.threads=4', `log.segment.delete.delay.ms=${DELETE_DELAY_MS}`];
 
-/** The brokers' default for a topic's `flush.messages`. With 1, each replica syncs each append. */
-export const SYNCED = ['log.flush.interval.messages=1'];
-
-/** Starts three brokers. They write to the page cache, and do not sync unless `more` has such a setting. */
-export function startKafka(more: readonly string[] = []): Promise<RealKafka> {
-  return RealKafka.start([...SETTINGS, ...more], { brokers: 3, java: JAVA });
+/** Starts three brokers. They write to the page cache, and do not sync. */
+export function startKafka(): Promise<RealKafka> {
+  return RealKafka.start(SETTINGS, { brokers: 3, java: JAVA });
 }

@@ -81,17 +81,20 @@ async function main(): Promise<void> {
   const systems = new Map<SystemName, Rounds>();
   for (const name of systemNames()) {
     const rounds = new Rounds(await openSystem(name, { beside: values.beside, env }, opened));
+    const isWarm = [...systems.values()].some(({ system }) => system.client === rounds.system.client);
     systems.set(name, rounds);
     const [own, others] = [loads.filter((load) => canRun(rounds.system, load)), loads.filter((load) => !canRun(rounds.system, load))];
     if (others.length > 0) console.log(`${name} cannot run ${others.join(', ')}`);
-    if (maxSeconds > 0 && own.length > 0) await warm(name, rounds, own, maxSeconds);
+    if (maxSeconds > 0 && own.length > 0 && !isWarm) await warm(name, rounds, own, maxSeconds);
   }
   for (const loadName of loads) {
     const load = sized(LOADS[loadName]);
     const turns = [...systems].filter(([, { system }]) => canRun(system, loadName));
     if (loadName === 'failover') {
+      // A cluster can lose only one broker.
+      const trials = turns.filter(([name]) => name !== 'kafka-synced' || !systems.has('kafka'));
       console.log('\nfailover (the longest wait for a record after kill -9 of its leader, one trial)');
-      for (const [name, rounds] of turns) print(name, `ms ${Math.round(await rounds.failoverMs(load, seconds / 2))}`);
+      for (const [name, rounds] of trials) print(name, `ms ${Math.round(await rounds.failoverMs(load, seconds / 2))}`);
       continue;
     }
     const results = new Map(turns.map(([name]) => [name, [] as Round[]]));

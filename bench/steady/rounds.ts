@@ -26,11 +26,13 @@ const LAST_RESPONSE_MS = 500;
 /** The time that brokers get to delete a topic's files. */
 const cleanUpMs = (partitions: number) => 500 + 8 * partitions;
 
+/** Two systems may share a cluster. */
+let topicCount = 0;
+
 export class Rounds {
   readonly system: System;
   /** A filled topic is only read, so it serves all rounds of its load. */
   readonly #filled = new Map<Load, string>();
-  #topicCount = 0;
 
   constructor(system: System) {
     this.system = system;
@@ -74,6 +76,7 @@ export class Rounds {
   /** Returns the load's topic, once it has run for `seconds`. */
   async #start(load: Load, seconds: number): Promise<string> {
     const { client } = this.system;
+    await this.system.prepare?.();
     const topic = this.#filled.get(load) ?? (await this.#createTopic(load));
     await client.startLoad(topic, load);
     // A cold client can take seconds to connect.
@@ -84,7 +87,7 @@ export class Rounds {
   }
 
   async #createTopic(load: Load): Promise<string> {
-    const topic = `steady-${++this.#topicCount}-${load.partitions}`;
+    const topic = `steady-${++topicCount}-${load.partitions}`;
     await this.system.topics.createTopic(topic, load.partitions);
     if (load.storedRecords > 0) {
       await this.system.client.fill(topic, load);

@@ -12,7 +12,7 @@ import { PeerError } from '../command.ts';
 import { makeTopic } from '../measures.ts';
 import { startFlotilla } from '../peers/flotilla.ts';
 import { JavaClient } from '../peers/java-client.ts';
-import { SYNCED, startKafka } from '../peers/kafka.ts';
+import { startKafka } from '../peers/kafka.ts';
 import { startNats } from '../peers/nats.ts';
 import type { Topics } from '../peers/topics.ts';
 import type { Load, LoadClient } from './loads.ts';
@@ -31,6 +31,8 @@ export interface System {
   /** Returns the id of the leader of partition 0. The floor has none, because it cannot fail over. */
   readonly leaderOf?: (topic: string) => Promise<number | undefined>;
   canRun(load: Load): boolean;
+  /** Called before each round. */
+  prepare?(): Promise<void>;
 }
 
 export interface Places {
@@ -45,8 +47,7 @@ const onlyProduces = (load: Load) => load.action === 'produce' && load.readers =
 /** The system stops when `opened` is disposed. @throws PeerError */
 export function openSystem(name: SystemName, places: Places, opened: AsyncDisposableStack): Promise<System> {
   if (name === 'raft') return openFloor(places.env, opened);
-  if (name === 'kafka') return openKafka([], opened);
-  if (name === 'kafka-synced') return openKafka(SYNCED, opened);
+  if (name === 'kafka' || name === 'kafka-synced') return openKafka(name === 'kafka-synced', opened);
   return name === 'nats' ? openNats(opened) : openFlotilla(name, places, opened);
 }
 
@@ -73,10 +74,17 @@ async function openFlotilla(name: SystemName, { beside, env }: Places, opened: A
   };
 }
 
-async function openKafka(settings: readonly string[], opened: AsyncDisposableStack): Promise<System> {
-  const { bootstrap, pids } = opened.use(await startKafka(settings));
-  const client = opened.use(await JavaClient.start(bootstrap));
-  return { pids, isNode: false, client, topics: client, leaderOf: (topic) => client.leaderOf(topic), canRun: () => true };
+let kafka: { readonly pids: readonly number[]; readonly client: JavaClient } | undefined;
+
+/** Both systems share one cluster, so that it warms up once. The key is the default of each topic's `flush.messages`. */
+async function openKafka(isSynced: boolean, opened: AsyncDisposableStack): Promise<System> {
+  if (kafka === undefined) {
+    const { bootstrap, pids } = opened.use(await startKafka());
+    kafka = { pids, client: opened.use(await JavaClient.start(bootstrap)) };
+  }
+  const { pids, client } = kafka;
+  const prepare = () => client.configure('log.flush.interval.messages', String(isSynced ? 1 : Number.MAX_SAFE_INTEGER));
+  return { pids, isNode: false, client, topics: client, leaderOf: (topic) => client.leaderOf(topic), canRun: () => true, prepare };
 }
 
 async function openNats(opened: AsyncDisposableStack): Promise<System> {

@@ -11,18 +11,22 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
  * Runs loads with Kafka's Java client. Arguments: bootstrap, record bytes.
  *
- * It serves the commands of ../remote-client.ts, and one more. It exits on any error.
+ * It serves the commands of ../remote-client.ts, and two more. It exits on any error.
  *
  *   produce TOPIC RECORDS FILE KEY=VALUE...  seconds, and bytes sent; FILE has one value per line
+ *   configure KEY VALUE                      sets a key of all brokers
  */
 public class Loads {
   static final AtomicReference<Exception> failure = new AtomicReference<>();
@@ -57,6 +61,10 @@ public class Loads {
         return "";
       case "delete":
         admin.deleteTopics(List.of(topic)).all().get();
+        return "";
+      case "configure":
+        var change = new AlterConfigOp(new ConfigEntry(words[1], words[2]), AlterConfigOp.OpType.SET);
+        admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.BROKER, ""), List.of(change))).all().get();
         return "";
       case "leader":
         try (var producer = producer(topic, Map.of())) {
