@@ -54,17 +54,21 @@ export class LogReader {
       if (buffer !== undefined) buffers.push(buffer);
       return buffer;
     };
-    const stored = await this.#from(segment, () => segment.readBatches(offset, maxBytes, take));
-    if (stored === undefined || stored === 'replaced') return stored;
-    const { bytes, nextOffset, damaged } = wholeBatches(stored, offset, untilOffset, checksums.crc32c);
-    if (damaged) this.#options.context.damaged(segment.base.index);
-    // Serve the batches before a damaged one. The next read starts at the damage and fails.
-    if (damaged && bytes === 0) throw this.#damaged(offset);
-    // The other buffers hold rows.
-    const served = buffers.find(({ buffer }) => buffer === stored.bytes.buffer);
-    for (const buffer of buffers) if (buffer !== served) readBuffers.release(buffer);
-    const chunks = bytes === 0 ? [] : [stored.bytes.subarray(0, bytes)];
-    return { chunks, bytes, nextOffset, release: () => served && readBuffers.release(served) };
+    let served: Uint8Array<ArrayBuffer> | undefined;
+    try {
+      const stored = await this.#from(segment, () => segment.readBatches(offset, maxBytes, take));
+      if (stored === undefined || stored === 'replaced') return stored;
+      const { bytes, nextOffset, damaged } = wholeBatches(stored, offset, untilOffset, checksums.crc32c);
+      if (damaged) this.#options.context.damaged(segment.base.index);
+      // Serve the batches before a damaged one. The next read starts at the damage and fails.
+      if (damaged && bytes === 0) throw this.#damaged(offset);
+      served = buffers.find(({ buffer }) => buffer === stored.bytes.buffer);
+      const chunks = bytes === 0 ? [] : [stored.bytes.subarray(0, bytes)];
+      return { chunks, bytes, nextOffset, release: () => served && readBuffers.release(served) };
+    } finally {
+      // The others hold rows, or belong to a read that has failed.
+      for (const buffer of buffers) if (buffer !== served) readBuffers.release(buffer);
+    }
   }
 
   async readEntries(fromIndex: number, maxBytes: number): Promise<Entry[]> {

@@ -222,8 +222,8 @@ export class Segment {
 
   /**
    * Reads up to `bytes` stored bytes, but at least one batch, starting at the batch that holds `offset`. Returns undefined if no batch here
-   * ends above the offset. `allocate` may supply the buffers, also for the rows. The bytes are not verified: wholeBatches (batches.ts) determines which may
-   * be served.
+   * ends above the offset. `allocate` may supply the buffers, also for the rows. The bytes are not verified: wholeBatches (batches.ts)
+   * determines which may be served.
    */
   async readBatches(
     offset: number,
