@@ -1,6 +1,6 @@
 /** Starts, kills and watches one broker process of `flotilla dev` or of a machine's supervisor. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { closeSync, existsSync, openSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readdirSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isAlive } from '../../platform/process/alive.ts';
@@ -90,7 +90,7 @@ export class BrokerProcess {
     this.#child = child;
     this.#stop = new ChildStop(child);
     this.state = 'starting';
-    if (child.pid !== undefined && pid !== undefined) writeFileSync(pid, `${child.pid}\n`);
+    if (child.pid !== undefined && pid !== undefined) writePid(pid, child.pid);
     this.#onEvent({ id: this.id, what: 'started', detail: `pid ${child.pid}` });
     await this.#serving(child);
   }
@@ -155,6 +155,12 @@ export class BrokerProcess {
     const detail = signal ?? (code === 0 ? undefined : (lastWords ?? `exit ${code}, ${this.#seeLog}`));
     this.#onEvent({ id: this.id, what, ...(detail !== undefined && { detail }) });
   }
+}
+
+/** The file appears whole. A script that read it empty might signal process 0, which is its own process group. */
+function writePid(path: string, pid: number): void {
+  writeFileSync(`${path}.tmp`, `${pid}\n`);
+  renameSync(`${path}.tmp`, path);
 }
 
 /** An estimate, because a replica may have both a directory and a row in a list of owners. */
