@@ -39,7 +39,9 @@ export const TEAMS_LEVEL = 13;
  * partition state 5, version 1 of record 1, and image format 9.
  */
 export const JOBS_LEVEL = 14;
+/** From this level on, records and backups may go to a bucket. Adds entries of the kind `remoteTier` and version 5 of snapshots. */
+export const TIERS_LEVEL = 15;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
-export const FEATURE_LEVEL = JOBS_LEVEL;
+export const FEATURE_LEVEL = TIERS_LEVEL;
 /** The lowest feature level that this build supports. */
 export const MIN_FEATURE_LEVEL = 1;

@@ -8,6 +8,7 @@ import type { LatencyHistogram } from '../base/latency-histogram.ts';
 import type { Entry } from '../raft/core/entry.ts';
 import type { Configuration, HardState, InitialLog } from '../raft/core/types.ts';
 import type { Damage } from './inspection/log.ts';
+import type { RemoteTier } from './log/remote-tier.ts';
 import type { LogTerm } from './log/terms.ts';
 
 /** One group's part of a flush: hardState, then truncation, then entries (core's PersistUnit). */
@@ -77,6 +78,12 @@ export interface PartitionLog {
   readonly terms: readonly LogTerm[];
   /** The first offset that readers get. A setLogStart entry moves it (log/start.ts). */
   readonly logStartOffset: number;
+  /** What the last remoteTier entry says (log/remote-tier.ts). Undefined if the log has never had one. */
+  readonly remote: RemoteTier | undefined;
+  /** The first offset that readers get from this disk. The records between the log's start and this one are in the bucket. */
+  readonly localStartOffset: number;
+  /** The size of the record batches that were appended since the log was opened. */
+  readonly appendedBytes: number;
   readonly lastIndex: number;
   readonly nextOffset: number;
   /**
@@ -96,7 +103,7 @@ export interface PartitionLog {
   /**
    * Reads complete batches as stored, from memory or disk. It starts at the batch that holds `fromOffset`, and includes only batches whose
    * nextOffset is <= `untilOffset`. It returns about `maxBytes`, and at least one batch. A Fetch serves the concatenated `chunks`. Rejects
-   * with OFFSET_OUT_OF_RANGE below logStartOffset.
+   * with OFFSET_OUT_OF_RANGE below logStartOffset, and for records that are only in the bucket.
    */
   read(fromOffset: number, untilOffset: number, maxBytes: number): Promise<BatchRun>;
   /** Reads about `maxBytes` of entries from `fromIndex` on, and at least one, for a lagging follower. */
@@ -148,8 +155,8 @@ export interface PartitionLog {
    */
   dropBefore(index: number): Promise<number>;
   /**
-   * Schedules a {@link dropBefore} for the segments below {@link logStartOffset}, or for all segments if the log has no records left. The
-   * log does this automatically when its start moves. Call it to retry segments that were in use then.
+   * Schedules a {@link dropBefore} for the segments below {@link localStartOffset}, or for all segments if the log has no records left.
+   * The log does this automatically when its start moves. Call it to retry segments that were in use then.
    */
   reclaimSoon(): void;
   /** Returns the segments in order. The last one includes the entries that are not written yet, and may have no files. */

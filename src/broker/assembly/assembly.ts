@@ -9,6 +9,7 @@ import { type AssemblyOptions, openAssemblyContext } from './context.ts';
 import { assembleMembership } from './membership.ts';
 import { assemblePartitions } from './partitions.ts';
 import { joinQuorum } from './quorum.ts';
+import { assembleTiers } from './remote.ts';
 import { assembleSchemas } from './schemas.ts';
 import { assembleSecurity } from './security.ts';
 import { type BrokerComponents, observeComponents, readinessOfComponents, serveClients, serveHealth } from './services.ts';
@@ -71,6 +72,7 @@ function addParts({ assemblyContext, hosted, membership, upkeep, security, schem
   parts.add('calls to transaction coordinators', hosted.router);
   parts.add("the schemas' topic", schemas);
   parts.add('retention', upkeep.retention);
+  assembleTiers(assemblyContext, hosted.broker, hosted.clock);
   parts.add('expired producers', upkeep.producerExpiry);
   parts.add('initial users', security.initialUsers);
   parts.add('expired tokens', security.tokenSweeper);

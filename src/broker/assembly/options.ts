@@ -3,6 +3,7 @@ import type { Compute } from '../../base/compute.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import type { AuditOutput, Disk, Environment, Logger, LogLevel, StateStore } from '../../base/environment.ts';
 import type { BrokerId } from '../../base/ids.ts';
+import type { RemotePlatform } from '../../base/object-store.ts';
 import type { TokenRules, TokenVerifier } from '../../base/token-verifier.ts';
 import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts';
 import type { CompressionTable } from '../../record/compression.ts';
@@ -30,6 +31,8 @@ export interface BrokerOptions {
   readonly environment: Environment;
   readonly disk: Disk;
   readonly openStateStore: (path: string) => Promise<StateStore>;
+  /** Required if flotilla.remote.storage.url is set. */
+  readonly remote?: RemotePlatform | undefined;
   readonly connect: Dial;
   /** Dials Raft's lanes, if they use a different kind of connection. Default: `connect`. */
   readonly connectLane?: Dial | undefined;

@@ -23,6 +23,8 @@ import { TrustedClock } from '../time/trusted-clock.ts';
 import { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { AssemblyContext } from './context.ts';
 import { assembleQueues } from './queues.ts';
+import type { RemoteStorage } from '../remote/remote-storage.ts';
+import { assembleRemoteStorage } from './remote.ts';
 import { assembleSchedules } from './schedules.ts';
 import { assembleTransactions, type TransactionComponents } from './transactions.ts';
 
@@ -69,10 +71,12 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   const partitions = new Partitions(brokerId, metadata, () => assemblyContext.host.keepAlive());
   const others = new BrokerChannels({ brokerId, connect, environment, addressOf: (id) => addressOf(metadata.image, localBroker, id) });
   const transactions = assembleTransactions(assemblyContext, { partitions, groups: coordinators, others, clock });
-  const assignedReplicas = assignReplicas(assemblyContext, { partitions, hotKeys, coordinators, diskMonitor, ...transactions });
+  const remote = assembleRemoteStorage(assemblyContext, clock);
+  const assignedReplicas = assignReplicas(assemblyContext, { partitions, hotKeys, coordinators, diskMonitor, remote, ...transactions });
   const parts: Omit<BrokerContext, 'config'> = {
     partitions,
     assignedReplicas,
+    remote,
     transactions: transactions.router,
     steadyClock: new SteadyClock(environment),
     validator: new BatchValidator(options),
@@ -142,6 +146,7 @@ function assignReplicas(
     readonly hotKeys: HotKeys;
     readonly coordinators: GroupCoordinators;
     readonly diskMonitor: DiskMonitor;
+    readonly remote: RemoteStorage | undefined;
   },
 ): AssignedReplicas {
   const { partitions, hotKeys, coordinators, transactionCoordinators, diskMonitor } = components;
@@ -164,6 +169,7 @@ function assignReplicas(
     compression,
     checkRoom: () => diskMonitor.checkRecords(),
     hotKeys,
+    remote: components.remote?.reader,
     outdated,
     log,
     machineOf: (topic, partition) => (topic === TRANSACTIONS_TOPIC ? transactionCoordinators : coordinators).machineOf(topic, partition),

@@ -25,10 +25,11 @@ import {
 } from './listeners.ts';
 import { machineOf } from './machine.ts';
 import { allOf, unknownTopicKeys } from './names.ts';
-import { checkNoEffectSetting, noEffectTopicKey } from './no-effect-topic-keys.ts';
+import { noEffectTopicKey } from './no-effect-topic-keys.ts';
 import { processesOf } from './processes.ts';
 import { checkProtection, listenerOfProtocol } from './protection.ts';
 import { type QueueConfig, queueConfig } from './queues.ts';
+import { defaultTiering, type RemoteConfig, remoteConfig, type TieringConfig, topicTiering } from './remote.ts';
 import { type SecurityConfig, type SecurityValues, securityConfig } from './security.ts';
 import { listenerSetting } from './security-keys.ts';
 import { type ConfigLayer, type ConfigSources, type EffectiveSetting, environmentName, readSettings, rowOf } from './sources.ts';
@@ -72,6 +73,7 @@ export interface TopicConfig {
   readonly maxJobIds: number;
   /** Whether retention by age keeps all records that a queue has not finished. */
   readonly keepsUnfinished: boolean;
+  readonly tiering: TieringConfig;
 }
 
 /** How this broker cleans compacted logs. */
@@ -126,6 +128,7 @@ export interface BrokerConfig {
   readonly groups: GroupConfig;
   readonly queues: QueueConfig;
   readonly http: HttpConfig;
+  readonly remote: RemoteConfig;
   readonly transactions: TransactionConfig;
   readonly security: SecurityConfig;
   /** See protected-topics.ts. */
@@ -194,7 +197,7 @@ export function validateTopicConfig(configs: ReadonlyMap<string, string>, defaul
   const unknown: string[] = [];
   for (const [key, text] of configs) {
     const idle = noEffectTopicKey(key);
-    if (idle !== undefined) checkNoEffectSetting(idle, text);
+    if (idle !== undefined) parseConfigValue(idle, text);
     else if (!isTopicKey(key)) unknown.push(key);
   }
   if (unknown.length > 0) throw unknownTopicKeys(unknown);
@@ -202,6 +205,7 @@ export function validateTopicConfig(configs: ReadonlyMap<string, string>, defaul
   const policy = value('cleanup.policy') as readonly string[] | undefined;
   return checkedLags({
     ...defaults,
+    tiering: topicTiering(value, defaults.tiering),
     minInsyncReplicas: (value('min.insync.replicas') as number | undefined) ?? defaults.minInsyncReplicas,
     maxMessageBytes: Math.min(maxMessageBytes, defaults.largestBatchBytes),
     maxDecompressedMessageBytes: (value('max.decompressed.message.bytes') as number | undefined) ?? defaults.maxDecompressedMessageBytes,
@@ -370,6 +374,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       groups: groupConfig(number, text('group.consumer.migration.policy') ?? ''),
       queues: queueConfig(number, text('errors.deadletterqueue.topic.name.prefix') ?? ''),
       http: httpConfig(values),
+      remote: remoteConfig(values),
       unprotectedTopics: list('flotilla.unprotected.topics'),
       transactions: transactionConfig(number),
       topicDefaults: topicDefaults(values),
@@ -439,6 +444,7 @@ function topicDefaults(values: Values): TopicConfig {
     minInsyncReplicas: number('min.insync.replicas'),
     maxMessageBytes: Math.min(number('message.max.bytes'), largestBatchBytes),
     largestBatchBytes,
+    tiering: defaultTiering(values),
     maxDecompressedMessageBytes: number('max.decompressed.message.bytes'),
     segmentBytes: number('log.segment.bytes'),
     segmentMs: values.milliseconds('log.roll'),

@@ -11,6 +11,7 @@ import { machineKeys } from './machine.ts';
 import { processKeys } from './processes.ts';
 import { queueKeys } from './queues.ts';
 import { securityKeys } from './security-keys.ts';
+import { remoteKeys } from './remote.ts';
 import { storageKeys } from './storage-keys.ts';
 import { transactionKeys } from './transactions.ts';
 import type { ConfigKey } from './value.ts';
@@ -545,6 +546,7 @@ export const brokerKeys = [
     doc: 'How long one sync of the write-ahead log may take before the broker exits. After 2 seconds, leadership already moves to brokers with responsive disks.',
   },
   ...storageKeys,
+  ...remoteKeys,
   ...connectionKeys,
   ...httpKeys,
   ...groupKeys,

@@ -2,8 +2,7 @@
  * Kafka topic settings that have no effect in Flotilla. Clients and connectors create topics with them, so they are validated as in Kafka,
  * stored, and reported with the other settings. Based on Kafka 4.4 (LogConfig).
  */
-import { FlotillaError } from '../../base/errors.ts';
-import { type ConfigKey, parseConfigValue } from './value.ts';
+import type { ConfigKey } from './value.ts';
 
 const INT32_MAX = 2_147_483_647;
 const NO_BOUND = String(Number.MAX_SAFE_INTEGER);
@@ -17,7 +16,6 @@ export interface NoEffectTopicKey extends ConfigKey {
 
 const SYNCED = 'A batch is always synced to disk before it is acknowledged.';
 const AS_PRODUCED = 'Batches are stored as the producer compressed them, so that no write waits for the broker to compress it again.';
-const NOT_TIERED = "Flotilla has no tiered storage. All records stay on the brokers' disks.";
 const THROTTLED =
   'The broker setting leader.replication.throttled.rate applies to all replicas that catch up or move, and never slows the others, so it needs no list.';
 const INDEXED = 'Flotilla uses a different kind of segment index, which needs no setting.';
@@ -137,55 +135,6 @@ export const noEffectTopicKeys: readonly NoEffectTopicKey[] = [
   },
   { ...throttledReplicas, key: 'leader.replication.throttled.replicas', doc: 'Replicas whose replication is throttled on the leader.' },
   { ...throttledReplicas, key: 'follower.replication.throttled.replicas', doc: 'Replicas whose replication is throttled on the follower.' },
-  {
-    ...flag,
-    key: 'remote.storage.enable',
-    doc: 'Whether old segments move to tiered storage. Only false is accepted.',
-    noEffect: NOT_TIERED,
-  },
-  {
-    key: 'remote.copy.lag.ms',
-    type: 'duration',
-    default: '0',
-    min: -1,
-    dynamic,
-    doc: 'Age at which a segment is copied to tiered storage. -1 means local.retention.ms.',
-    noEffect: NOT_TIERED,
-  },
-  {
-    key: 'remote.copy.lag.bytes',
-    type: 'bytes',
-    default: '-1',
-    min: -1,
-    dynamic,
-    doc: 'Bytes of newer records after which a segment is copied to tiered storage. -1 means local.retention.bytes.',
-    noEffect: NOT_TIERED,
-  },
-  { ...flag, key: 'remote.log.copy.disable', doc: 'Whether copying to tiered storage is stopped.', noEffect: NOT_TIERED },
-  {
-    ...flag,
-    key: 'remote.log.delete.on.disable',
-    doc: 'Whether data in tiered storage is deleted when tiered storage is turned off.',
-    noEffect: NOT_TIERED,
-  },
-  {
-    key: 'local.retention.ms',
-    type: 'duration',
-    default: '-2',
-    min: -2,
-    dynamic,
-    doc: 'How long brokers keep records that are in tiered storage. -2 means retention.ms.',
-    noEffect: NOT_TIERED,
-  },
-  {
-    key: 'local.retention.bytes',
-    type: 'bytes',
-    default: '-2',
-    min: -2,
-    dynamic,
-    doc: 'Bytes per partition that brokers keep of records that are in tiered storage. -2 means retention.bytes.',
-    noEffect: NOT_TIERED,
-  },
 ];
 
 const byKey = new Map(noEffectTopicKeys.map((row) => [row.key, row]));
@@ -193,14 +142,4 @@ const byKey = new Map(noEffectTopicKeys.map((row) => [row.key, row]));
 /** Returns undefined if the setting has an effect or does not exist. */
 export function noEffectTopicKey(key: string): NoEffectTopicKey | undefined {
   return byKey.get(key);
-}
-
-/** Throws INVALID_CONFIG if Kafka would reject the value, or if the value asks for an unsupported feature. */
-export function checkNoEffectSetting(row: NoEffectTopicKey, text: string): void {
-  const value = parseConfigValue(row, text);
-  if (row.key !== 'remote.storage.enable' || value !== 'true') return;
-  throw new FlotillaError(
-    'INVALID_CONFIG',
-    `${row.key}=${text} is not supported. Flotilla has no tiered storage, so all records stay on the brokers' disks. Remove the setting, or set it to false.`,
-  );
 }

@@ -1,6 +1,7 @@
 /** The table of topic settings that have an effect. no-effect-topic-keys.ts has Kafka's other ones. */
 import { schemaValidations } from './http.ts';
 import { type BrokerKey, INT32_MAX, MAX_RECORD_BYTES, MAX_REPLICAS, MIB } from './keys.ts';
+import { tieringKeys } from './remote.ts';
 import type { ConfigKey } from './value.ts';
 
 /** Each defaults to the broker setting named in `broker`. */
@@ -31,6 +32,7 @@ export const topicKeys = [
     type: 'enum',
     values: ['true', 'false'],
   },
+  ...tieringKeys,
 ] as const satisfies readonly (Omit<ConfigKey, 'default' | 'dynamic' | 'doc'> & { broker: BrokerKey })[];
 
 export type TopicKey = (typeof topicKeys)[number]['key'];

@@ -12,6 +12,9 @@ import type { BrokerConfig } from '../config/config.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { Partitions } from '../partition/partitions.ts';
+import type { RemoteStorage } from '../remote/remote-storage.ts';
+import type { StoreProbe } from '../tiers/probe.ts';
+import type { Tiers } from '../tiers/tiers.ts';
 import type { SchemaIds } from '../schemas/ids.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { TransactionRouter } from '../transactions/router.ts';
@@ -32,6 +35,10 @@ export interface BrokerContext {
   readonly validator: BatchValidator;
   /** Set before the broker serves clients. */
   schemaIds?: Pick<SchemaIds, 'keepAll' | 'ambiguous'>;
+  /** These three are undefined if this broker has no store. */
+  readonly remote?: RemoteStorage | undefined;
+  tiers?: Pick<Tiers, 'statusOf'>;
+  storeProbe?: Pick<StoreProbe, 'problem'>;
   /** Both are set before the broker serves clients, if it has a survey. */
   findings?: { scrape(): readonly FindingItem[] | undefined };
   overtaken?: { beforeDeletion: BeforeDeletion; beforeTopicDeletion(topic: string): Promise<(topicId: string) => Promise<void>> };

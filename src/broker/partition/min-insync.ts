@@ -1,4 +1,6 @@
 /** As in Kafka, min.insync.replicas never requires more replicas than a partition has. */
+import { FlotillaError } from '../../base/errors.ts';
+import type { Replica } from '../../raft/types.ts';
 import type { PartitionImage } from '../../metadata/image.ts';
 import type { TopicConfig } from '../config/config.ts';
 
@@ -15,4 +17,18 @@ export function configOfPartition(config: TopicConfig, partition: PartitionImage
 function countedReplicas({ replicas, target, groupGeneration, owedReplicas }: PartitionImage): number {
   const wanted = (target?.replicas ?? replicas).length;
   return groupGeneration > 0 ? wanted + owedReplicas : Math.min(replicas.length, wanted);
+}
+
+/** Errors: NOT_ENOUGH_REPLICAS. */
+export function checkInSync(led: { topic: string; partition: number; replica: Replica }, minInsyncReplicas: number): void {
+  if (minInsyncReplicas <= 1) return;
+  const voters = led.replica.configuration.voters.length;
+  // A majority must have the batch anyway, so the followers are checked only if more than a majority is required.
+  const inSync = minInsyncReplicas > Math.floor(voters / 2) + 1 ? led.replica.inSync().length : voters;
+  if (inSync < minInsyncReplicas) {
+    throw new FlotillaError(
+      'NOT_ENOUGH_REPLICAS',
+      `${led.topic}-${led.partition} has ${inSync} of ${voters} replicas in sync, but min.insync.replicas=${minInsyncReplicas}.`,
+    );
+  }
 }

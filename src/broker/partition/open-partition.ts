@@ -27,6 +27,7 @@ export interface OpenPartitionOptions {
   /** @throws STORAGE_ERROR while this broker's disk has no room for records. */
   readonly checkRoom: () => void;
   readonly hotKeys?: PartitionOptions['hotKeys'];
+  readonly remote?: PartitionOptions['remote'];
   /** Returns the state machine that uses the replica's log, or undefined if the log holds records. */
   readonly machineOf?: (topic: string, partition: number) => Promise<HostedMachine | undefined>;
 }
@@ -54,10 +55,10 @@ export async function openPartition(
   { totals, leadershipChanged, elected }: PartitionObservers,
   { group, replicaId, topic, partition, config, latest }: ReplicaToOpen,
 ): Promise<Partition> {
-  const { host, environment, crc32c, compression, checkRoom, hotKeys } = options;
+  const { host, environment, crc32c, compression, checkRoom, hotKeys, remote } = options;
   const name = { topicId: topic.topicId, topic: topic.name, partition: partition.partition };
   const machine = await options.machineOf?.(name.topic, name.partition);
-  const shared = { ...name, config, environment, crc32c, compression, checkRoom, hotKeys, leadershipChanged, elected };
+  const shared = { ...name, config, environment, crc32c, compression, checkRoom, hotKeys, remote, leadershipChanged, elected };
   const [preferred] = partition.replicas;
   const isPreferred = preferred?.replicaId === replicaId;
   let opened: Partition | undefined;

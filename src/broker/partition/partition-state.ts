@@ -169,7 +169,7 @@ export class PartitionState implements ReplicaOwner {
     this.#unrecorded = [];
     this.appended(unrecorded);
     // The snapshot may be older than a cleaning that removed aborted transactions with their markers (docs/adr/0007).
-    this.#producers.transactions?.startAt(Math.max(log.logStartOffset, log.cleanedTo));
+    this.#producers.transactions?.startAt(Math.max(log.localStartOffset, log.cleanedTo));
     // read_committed readers could not read until now.
     this.notify();
   }
@@ -258,7 +258,7 @@ export class PartitionState implements ReplicaOwner {
       this.#highWatermark = last.nextOffset;
       this.#producers?.committed(last.nextOffset);
     }
-    this.#producers?.transactions?.startAt(this.#replica.log.logStartOffset);
+    this.#producers?.transactions?.startAt(this.#replica.log.localStartOffset);
     this.#releaseCommitted();
     this.notify();
   }

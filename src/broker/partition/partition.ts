@@ -27,6 +27,9 @@ import { checkSchedule, RetentionHolds } from './delayed-records.ts';
 import { duplicateResult } from './duplicates.ts';
 import type { HotKeys } from './hot-keys.ts';
 import { IdArrivals, type IdSettings } from './id-arrivals.ts';
+import { checkInSync } from './min-insync.ts';
+import type { RemoteReader } from '../remote/reader.ts';
+import { abortedOfSegment, TieredLog } from './tiered-log.ts';
 import { PartitionLoad } from './partition-load.ts';
 import { PartitionState, type PartitionSubscriber, type ProduceResult } from './partition-state.ts';
 import { type Enlist, PendingBatches } from './pending-batches.ts';
@@ -73,6 +76,8 @@ export interface PartitionOptions {
   readonly checkRoom?: (() => void) | undefined;
   /** Called for each produced batch. */
   readonly hotKeys?: Pick<HotKeys, 'appended'> | undefined;
+  /** Undefined if this broker has no store. */
+  readonly remote?: RemoteReader | undefined;
   /** The topic's totals. Default: a private counter. */
   readonly totals?: TopicTotals | undefined;
   /** False if the log belongs to a state machine, so clients cannot produce to it. See MachinePartition. Default: true. */
@@ -89,6 +94,7 @@ export class Partition implements Participant {
   readonly partition: number;
   readonly replica: Replica;
   readonly state: PartitionState;
+  readonly tiered: TieredLog;
   /** The load since the replica took its current role. */
   readonly load: PartitionLoad;
   readonly #environment: Environment;
@@ -113,6 +119,7 @@ export class Partition implements Participant {
     this.topic = options.topic;
     this.partition = options.partition;
     this.replica = replica;
+    this.tiered = new TieredLog(replica, options.remote);
     this.#environment = options.environment;
     this.#crc32c = options.crc32c;
     this.compression = options.compression;
@@ -152,6 +159,10 @@ export class Partition implements Participant {
   /** The topic's retention.keep.unfinished. */
   get keepsUnfinished(): boolean {
     return this.#config.keepsUnfinished;
+  }
+
+  get tiering(): TopicConfig['tiering'] {
+    return this.#config.tiering;
   }
 
   get idSettings(): IdSettings {
@@ -315,7 +326,7 @@ export class Partition implements Participant {
   }
 
   #checkCapacity(acks: Acks): void {
-    if (acks === 'quorum') this.#checkInSync();
+    if (acks === 'quorum') checkInSync(this, this.#config.minInsyncReplicas);
     this.#checkRoom?.();
   }
 
@@ -413,11 +424,12 @@ export class Partition implements Participant {
     if (from >= until) return { chunks: [], bytes: 0, nextOffset: from };
     const { log } = this.replica;
     // Taken before the read, because the cleaner or a new log start may prune it meanwhile.
-    const aborted = this.state.producers?.transactions?.aborted;
-    const run = await log.read(from, until, maxBytes);
+    const local = this.state.producers?.transactions?.aborted;
+    const run = await this.tiered.read(from, until, maxBytes);
+    const aborted = 'index' in run ? abortedOfSegment(run.index) : local;
     // Compaction removed everything in this range.
     if (run.bytes === 0) return { ...run, nextOffset: Math.max(from, Math.min(until, log.nextOffset)) };
-    this.load.fetched(run.bytes, run.nextOffset - from - (aborted === undefined ? 0 : markersIn(run)));
+    this.load.fetched(run.bytes, run.nextOffset - from - (local === undefined ? 0 : markersIn(run)));
     return aborted === undefined || isolation === 'read_uncommitted' ? run : { ...run, aborted: abortedIn(aborted, from, run) };
   }
 
@@ -567,19 +579,5 @@ export class Partition implements Participant {
       'OFFSET_NOT_AVAILABLE',
       `The new leader of ${this.topic}-${this.partition} does not yet know what is committed. Try again.`,
     );
-  }
-
-  #checkInSync(): void {
-    const { minInsyncReplicas } = this.#config;
-    if (minInsyncReplicas <= 1) return;
-    const voters = this.replica.configuration.voters.length;
-    // A majority must have the batch anyway, so the followers are checked only if more than a majority is required.
-    const inSync = minInsyncReplicas > Math.floor(voters / 2) + 1 ? this.replica.inSync().length : voters;
-    if (inSync < minInsyncReplicas) {
-      throw new FlotillaError(
-        'NOT_ENOUGH_REPLICAS',
-        `${this.topic}-${this.partition} has ${inSync} of ${voters} replicas in sync, but min.insync.replicas=${minInsyncReplicas}.`,
-      );
-    }
   }
 }

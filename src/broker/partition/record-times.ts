@@ -13,7 +13,7 @@ export interface TimedRecord {
 
 /** The part of a partition that a search needs. */
 export interface Searched {
-  readonly log: Pick<PartitionLog, 'offsetForTime' | 'read'>;
+  readonly tiered: Pick<PartitionLog, 'offsetForTime' | 'read'>;
   readonly logStartOffset: number;
   readonly compression: CompressionTable;
 }
@@ -23,7 +23,7 @@ const SEARCH_BYTES = 256 * 1024;
 
 /** The first record at or after the time, below the offset `end`. */
 export async function recordAt(partition: Searched, timestamp: number, end: number): Promise<TimedRecord | undefined> {
-  const { log } = partition;
+  const { tiered: log } = partition;
   for (let from = partition.logStartOffset, maxBytes = 1; ; maxBytes = SEARCH_BYTES) {
     const batch = await log.offsetForTime(timestamp, from);
     if (batch === undefined || batch >= end) return undefined;

@@ -4,11 +4,11 @@
  */
 import type { Environment, LogFields, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { PartitionLog } from '../../storage/types.ts';
 import type { TopicConfig } from '../config/config.ts';
 import type { Partition } from '../partition/partition.ts';
 import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
+import { type RetainedLog, retainedLogOf } from './retained-log.ts';
 import { measuredSegments, retainedOfTopic, type SegmentSize } from './topic-retention.ts';
 
 /**
@@ -18,7 +18,6 @@ import { measuredSegments, retainedOfTopic, type SegmentSize } from './topic-ret
 const MAX_SHARE_BY_AGE = 0.25;
 
 export type RetentionBounds = Pick<TopicConfig, 'retentionMs' | 'retentionBytes'>;
-export type RetainedLog = Pick<PartitionLog, 'logStartOffset' | 'nextOffset' | 'sizeBytes' | 'segments' | 'offsetForTime'>;
 
 /**
  * Returns the offset at which a log should start to stay within its limits. It is the start of a segment or the end of the log. `nowMs` is
@@ -129,9 +128,10 @@ export class Retention {
 
   async #retain(partition: Partition, nowMs: number | undefined): Promise<void> {
     const { replica, retention } = partition;
-    const wanted = await retainedFrom(replica.log, retention, nowMs);
+    const log = await retainedLogOf(replica.log);
+    const wanted = await retainedFrom(log, retention, nowMs);
     if (wanted <= partition.logStartOffset) return;
-    const bySize = retention.retentionBytes < 0 ? 0 : await retainedFrom(replica.log, retention, undefined);
+    const bySize = retention.retentionBytes < 0 ? 0 : await retainedFrom(log, retention, undefined);
     await this.#delete(partition, () => Math.min(wanted, Math.max(bySize, this.#options.keptFrom(partition))), retention);
   }
 

@@ -70,7 +70,8 @@ export class TombstoneFloors {
       // Runs on followers too, because this call records the time since which the log has been clean.
       const own = partition.settledTo();
       if (own <= partition.replica.log.tombstoneFloor || environment.monotonicMs() < (this.#notBefore.get(partition) ?? 0)) continue;
-      if (!this.#mayRaise(partition)) continue;
+      // Compaction does not reach the bucket, so a tombstone must stay as long as its key's old value may be there.
+      if (partition.replica.log.localStartOffset > partition.replica.log.logStartOffset || !this.#mayRaise(partition)) continue;
       const { topic, partition: number } = partition;
       const retryMs = environment.monotonicMs() + partition.compaction.deleteRetentionMs * RETRY_FRACTION;
       this.#notBefore.set(partition, retryMs);

@@ -1,7 +1,7 @@
 /** ListOffsets: where a partition starts and ends, and the offset for a time. */
 import { listOffset } from '../../broker/operations/fetch/list-offsets.ts';
 import { epochOfOffset } from '../../broker/partition/leader-epochs.ts';
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../broker/partition/partition.ts';
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, type Partition } from '../../broker/partition/partition.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { kafkaError, NO_ERROR } from '../errors.ts';
 import { isolationOf } from '../isolation.ts';
@@ -9,10 +9,12 @@ import type { Read, Written } from '../wire/codec.ts';
 import { int8, int16, int32, int64, string } from '../wire/primitives.ts';
 import { array, from, struct } from '../wire/schema.ts';
 
-/** The first offset that a broker has on its own disk. */
-const EARLIEST_LOCAL = -4;
-/** The last offset in tiered storage, and the first offset that has not been uploaded yet. */
-const ofTieredStorage: ReadonlySet<number> = new Set([-5, -6]);
+/** The first offset on the brokers' disks (-4), the last one in the bucket (-5), and the first one that waits for its upload (-6). */
+const tierOffsets: ReadonlyMap<number, (partition: Partition) => number | undefined> = new Map([
+  [-4, ({ log, logStartOffset, tiered }: Partition) => (tiered.isPartlyRemote ? log.localStartOffset : logStartOffset)],
+  [-5, ({ log: { remote } }: Partition) => (remote?.endOffset ? remote.endOffset - 1 : undefined)],
+  [-6, ({ log, tiering }: Partition) => (tiering.isEnabled ? Math.max(log.logStartOffset, log.remote?.endOffset ?? 0) : undefined)],
+]);
 
 /** Before this version clients may not know OFFSET_NOT_AVAILABLE. */
 const UNAVAILABLE_OFFSETS = 5;
@@ -69,15 +71,12 @@ async function listed(
     const topicId = broker.partitions.topicIdOf(topic);
     const partition = broker.partitions.find(topicId, partitionIndex);
     partition.checkReader(currentLeaderEpoch, false);
-    // Flotilla has no tiered storage, so neither offset exists.
-    if (ofTieredStorage.has(timestamp)) return failed(partitionIndex, NO_ERROR);
-    const query = { topicId, partition: partitionIndex, timestamp: timestamp === EARLIEST_LOCAL ? EARLIEST_TIMESTAMP : timestamp };
+    const tierOffset = tierOffsets.get(timestamp);
+    const query = { topicId, partition: partitionIndex, timestamp: tierOffset === undefined ? timestamp : EARLIEST_TIMESTAMP };
     const callOptions = { caller, timeoutMs: Math.max(0, timeoutMs), signal: signal as AbortSignal };
-    const {
-      offset,
-      timestamp: found = -1,
-      leaderEpoch,
-    } = await listOffset(broker, { ...query, isolation: isolationOf(isolationLevel) }, callOptions);
+    const answer = await listOffset(broker, { ...query, isolation: isolationOf(isolationLevel) }, callOptions);
+    const { timestamp: found = -1, leaderEpoch } = answer;
+    const offset = tierOffset === undefined ? answer.offset : tierOffset(partition);
     if (offset === undefined) return failed(partitionIndex, NO_ERROR);
     const epoch = timestamp === LATEST_TIMESTAMP ? leaderEpoch : epochOfOffset(partition, offset);
     return { partitionIndex, errorCode: NO_ERROR, timestamp: found, offset, leaderEpoch: epoch };

@@ -33,6 +33,8 @@ export const EntryKind = {
   checkpoint: 6,
   /** Changes of the partition's queues: see queue/changes.ts. Since feature level 12. */
   queue: 7,
+  /** What the bucket has of the log: see storage/log/remote-tier.ts. Since feature level 15. */
+  remoteTier: 8,
 } as const;
 export type EntryKind = (typeof EntryKind)[keyof typeof EntryKind];
 

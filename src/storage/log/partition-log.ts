@@ -25,6 +25,7 @@ import type { LogContext } from './context.ts';
 import { SMALL_TAIL_BYTES, type TailSize } from './held-tails.ts';
 import { LogReader } from './reader.ts';
 import type { LoadedLog } from './recovery.ts';
+import { decodeRemoteTier, type RemoteTier } from './remote-tier.ts';
 import type { WritableLog } from './segment-writer.ts';
 import { MAX_RUNS_BYTES, SharedRuns } from './shared-runs.ts';
 import { decodeLogStart } from './start.ts';
@@ -45,6 +46,8 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   snapshotSource: PartitionLog['snapshotSource'];
   onReleasable: PartitionLog['onReleasable'];
   lastQueueIndex: number;
+  remote: RemoteTier | undefined;
+  appendedBytes = 0;
   readonly #context: LogContext;
   readonly #segments: SegmentList;
   readonly #shared: SharedRuns;
@@ -81,6 +84,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     this.#tombstoneFloor = loaded.tombstoneFloor;
     this.snapshot = loaded.snapshot;
     this.lastQueueIndex = loaded.lastQueueIndex;
+    this.remote = loaded.remote;
     const { firstReplicableIndex } = loaded.start;
     this.#segments = new SegmentList(loaded.segments, firstReplicableIndex);
     this.#snapshots = new LogSnapshots(context, loaded.newestSnapshot);
@@ -98,6 +102,16 @@ export class SegmentedLog implements PartitionLog, WritableLog {
 
   get logStartOffset(): number {
     return this.#logStartOffset;
+  }
+
+  /** A replica that got a snapshot lacks segments before it has the entry that dropped them. */
+  get localStartOffset(): number {
+    const { remote, logStartOffset } = this;
+    return remote === undefined ? logStartOffset : Math.max(logStartOffset, remote.localStartOffset, this.#firstStoredOffset);
+  }
+
+  get #firstStoredOffset(): number {
+    return this.#segments.first?.base.offset ?? this.#writer.written.nextOffset;
   }
 
   get tombstoneFloor(): number {
@@ -231,6 +245,8 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     if (fromOffset < this.logStartOffset) {
       throw new FlotillaError('OFFSET_OUT_OF_RANGE', `Offset ${fromOffset} is below the log's start, ${this.logStartOffset}.`);
     }
+    if (this.remote !== undefined && fromOffset < this.#firstStoredOffset)
+      throw new FlotillaError('OFFSET_OUT_OF_RANGE', `Offset ${fromOffset} is only in the bucket.`);
     return this.#reader.read(fromOffset, untilOffset, maxBytes);
   }
 
@@ -249,7 +265,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   async scanBatchHeaders(fromOffset: number, visit: (header: Uint8Array, nextOffset: number) => void): Promise<void> {
     const end = this.nextOffset;
     // Include batches below the log's start, because their producers may resend them (hazard B30).
-    const first = this.#segments.first?.base.offset ?? this.#writer.written.nextOffset;
+    const first = this.#firstStoredOffset;
     await this.#reader.scan(Math.max(fromOffset, Math.min(first, end)), end, (header, nextOffset) => {
       visit(header, nextOffset);
       return true;
@@ -280,12 +296,17 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   /** Segments that cannot be dropped now stay until the next call. The new start is durable before any file is removed. */
   async reclaim(): Promise<number> {
     const droppedBefore = this.#droppedBytes;
-    const { logStartOffset } = this;
+    const { localStartOffset } = this;
     // To drop everything, a snapshot must cover it all, and an owner that is still being restored has no state yet.
-    const nothingLeft = logStartOffset === this.nextOffset && this.#sizeBytes > 0 && this.#ownState() !== undefined;
-    const index = nothingLeft ? this.lastIndex + 1 : (this.#segments.ofOffset(logStartOffset)?.base.index ?? 0);
+    const nothingLeft = localStartOffset === this.nextOffset && this.#sizeBytes > 0 && this.#ownState() !== undefined;
+    const index = nothingLeft ? this.lastIndex + 1 : (this.#segments.ofOffset(localStartOffset)?.base.index ?? 0);
     const isDone = index <= (this.#segments.first?.base.index ?? 0) && this.#dropped.length === 0;
     if (this.#closed || isDone) return 0;
+    // A follower that gets the snapshot must learn from it where the dropped records are.
+    if (!nothingLeft && localStartOffset > Math.max(this.logStartOffset, this.#snapshots.newest?.remoteEndOffset ?? 0)) {
+      if (this.#ownState() === undefined) return 0;
+      this.#roll();
+    }
     try {
       await this.dropBefore(index);
     } catch (error) {
@@ -455,7 +476,16 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     if (entry.kind === EntryKind.setLogStart) this.#startAt(decodeLogStart(entry.payload));
     if (entry.kind === EntryKind.tombstoneFloor) this.#tombstoneFloor = Math.max(this.#tombstoneFloor, decodeTombstoneFloor(entry.payload));
     if (entry.kind === EntryKind.queue) this.lastQueueIndex = entry.index;
+    if (entry.kind === EntryKind.remoteTier) this.#takeRemote(decodeRemoteTier(entry.payload));
+    if (entry.recordCount > 0) this.appendedBytes += entry.payload.length;
     this.#last = entry;
+  }
+
+  #takeRemote(remote: RemoteTier): void {
+    assert(remote.endOffset <= this.nextOffset, 'only committed records are uploaded', { ...remote, nextOffset: this.nextOffset });
+    const hasMoved = remote.localStartOffset > this.localStartOffset;
+    this.remote = remote;
+    if (hasMoved) this.reclaimSoon();
   }
 
   /** Moves the start for readers immediately. The next {@link reclaim} drops the segments below it. */
@@ -479,6 +509,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
       terms: this.#terms,
       configuration: describeConfiguration(this.#configuration),
       tombstoneFloor: this.tombstoneFloor,
+      remote: this.remote,
       state,
     };
     this.#writer.roll({ after, snapshot });
@@ -496,7 +527,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     if (this.#closed || (isRaised && this.#dropped.length === 0)) return;
     try {
       if (!isRaised) {
-        await this.#raise(first.base.index, first.base.index, first.base.offset);
+        await this.#raise(first.base.index, first.base.index, this.remote === undefined ? first.base.offset : 0);
         this.#dropped.push(...this.#segments.dropBefore(first));
       }
       for (let segment = this.#dropped[0]; segment !== undefined; segment = this.#dropped[0]) {

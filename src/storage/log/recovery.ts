@@ -13,6 +13,7 @@ import { Segment } from '../segment/segment.ts';
 import type { KeptSnapshot, LogStart } from '../snapshot/log-snapshots.ts';
 import { positionOf, readSnapshot, type SegmentSnapshot } from '../snapshot/record.ts';
 import type { PartitionLog } from '../types.ts';
+import { decodeRemoteTier, type RemoteTier } from './remote-tier.ts';
 import { decodeLogStart } from './start.ts';
 import { type LogTerm, type StoredTerm, termBegunBy, withOffsets } from './terms.ts';
 import { decodeTombstoneFloor } from './tombstone-floor.ts';
@@ -26,6 +27,7 @@ export interface LoadedLog {
   readonly newestSnapshot: KeptSnapshot | undefined;
   readonly start: LogStart;
   readonly tombstoneFloor: number;
+  readonly remote: RemoteTier | undefined;
   readonly lastQueueIndex: number;
   readonly sizeBytes: number;
   /** False if synced data is missing. */
@@ -113,18 +115,19 @@ async function loadSegments(access: RecoveryContext, { names, synced, snapshot, 
   const state =
     snapshot?.state === undefined ? undefined : { index: snapshot.lastIndex, nextOffset: snapshot.nextOffset, state: snapshot.state };
   const { base } = segments[0] ?? { base: { index: last.index + 1, offset: last.nextOffset } };
-  const logStartOffset = Math.max(base.offset, snapshot?.logStartOffset ?? 0, await history.logStartOffset());
+  const remote = (await history.remote()) ?? snapshot?.remote;
+  const logStartOffset = Math.max(remote === undefined ? base.offset : 0, snapshot?.logStartOffset ?? 0, await history.logStartOffset());
   const firstReplicableIndex = Math.max(base.index, snapshot?.firstReplicableIndex ?? 1);
   const start = { firstIndex: base.index, firstReplicableIndex, logStartOffset };
   const tombstoneFloor = Math.max(snapshot?.tombstoneFloor ?? 0, await history.tombstoneFloor());
   // A snapshot without state, from an earlier release, is usable for recovery but not for a follower.
-  const newestSnapshot = state && { lastIndex: state.index, nextOffset: state.nextOffset };
+  const newestSnapshot = state && { lastIndex: state.index, nextOffset: state.nextOffset, remoteEndOffset: snapshot?.remote?.endOffset };
   // A cleaned segment cannot be appended to.
   if (active?.cleaned) segments.push(newSegment(access, { index: last.index + 1, offset: last.nextOffset, generation: 0 }));
   const storedTerms = history.terms.filter(({ index }) => index <= last.index);
   const terms = await withOffsets(storedTerms, segments, last.nextOffset);
-  const { lastQueueIndex } = history;
-  return { segments, last, terms, configuration, snapshot: state, newestSnapshot, start, tombstoneFloor, lastQueueIndex, sizeBytes, whole };
+  const applied = { terms, configuration, tombstoneFloor, remote, lastQueueIndex: history.lastQueueIndex };
+  return { ...applied, segments, last, snapshot: state, newestSnapshot, start, sizeBytes, whole };
 }
 
 /**
@@ -237,6 +240,7 @@ class History {
   readonly terms: StoredTerm[];
   lastQueueIndex = 0;
   #configurationAt: RowOf | undefined;
+  #remoteAt: RowOf | undefined;
   /** One row for each time the start moved since the snapshot. */
   readonly #logStarts: RowOf[] = [];
   readonly #floors: RowOf[] = [];
@@ -251,6 +255,12 @@ class History {
     else if (row.kind === EntryKind.setLogStart) this.#logStarts.push({ row, segment });
     else if (row.kind === EntryKind.tombstoneFloor) this.#floors.push({ row, segment });
     else if (row.kind === EntryKind.queue) this.lastQueueIndex = row.index;
+    else if (row.kind === EntryKind.remoteTier) this.#remoteAt = { row, segment };
+  }
+
+  async remote(): Promise<RemoteTier | undefined> {
+    const entry = this.#remoteAt && (await entryAt(this.#remoteAt));
+    return entry && decodeRemoteTier(entry.payload);
   }
 
   /** Returns 0 if no row sets it. */

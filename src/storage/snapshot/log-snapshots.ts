@@ -26,6 +26,8 @@ export interface LogStart {
 export interface KeptSnapshot {
   readonly lastIndex: number;
   readonly nextOffset: number;
+  /** Where the records end that the snapshot knows to be in the bucket. */
+  readonly remoteEndOffset?: number | undefined;
 }
 
 /** Existing snapshots may name the group that this one took over from. Recovery uses no snapshot above `syncedDurably`. */
@@ -73,7 +75,7 @@ export class LogSnapshots {
     const { lastIndex, nextOffset } = snapshot;
     const synced = this.#options.syncedDurably();
     const usable = this.#kept.findLastIndex((kept) => kept.lastIndex <= synced);
-    this.#kept = [...this.#kept.slice(Math.max(0, usable)), { lastIndex, nextOffset }];
+    this.#kept = [...this.#kept.slice(Math.max(0, usable)), { lastIndex, nextOffset, remoteEndOffset: snapshot.remote?.endOffset }];
     const written = snapshotName(snapshot);
     const all = names.includes(written) ? names : [...names, written];
     const old = oldSnapshots(all, synced);

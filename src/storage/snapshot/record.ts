@@ -4,17 +4,17 @@
  * the segment that starts after it. Big-endian:
  *
  *    0  u32  magic 'FLSN'
- *    4  u16  version 4
+ *    4  u16  version 4, or 5 if it has `remote`
  *    6  u16  flags        1: there is state
  *    8  u32  checksum     crc32 of all other bytes, in order
  *   12  u32  jsonLength
  *   16  JSON { group, lastIndex, lastTerm, nextOffset, logStartOffset, firstIndex, firstReplicableIndex, chain (16 hex digits), terms,
- *              configuration? { index, payload (hex) }, tombstoneFloor, abortedTransactions? }
+ *              configuration? { index, payload (hex) }, tombstoneFloor, abortedTransactions?, remote? }
  *       state: the rest
  *
  * `group` is the directory name of the Raft group. `firstIndex` is the first entry of the first segment. Segments have all entries from
  * `firstReplicableIndex` on, and the entries between the two were cleaned. `abortedTransactions` is preserved if present, but nothing
- * writes it yet.
+ * writes it yet. `remote` is the payload of the last remoteTier entry, in base64.
  *
  * `terms` is a list of { term, index, offset?, isUpperBound? } (log/terms.ts). The optional fields need no version of their own. A release
  * that does not know them keeps them in the terms that it reads, and leaves them out of those that it adds.
@@ -23,18 +23,23 @@
  * tombstoneFloor, because nothing was cleaned. Version 1 also had no group, lastTerm, logStartOffset, firstReplicableIndex or chain, and
  * its log starts at index 1.
  */
+import { must } from '../../base/assert.ts';
+import { fromBase64, toBase64 } from '../../base/base64.ts';
 import { concat, hex } from '../../base/bytes.ts';
 import { countReferences, release } from '../../base/counted-buffers.ts';
 import type { Disk } from '../../base/environment.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
 import { publishFile, readFile } from '../disk/files.ts';
+import { decodeRemoteTier, encodeRemoteTier, type RemoteTier } from '../log/remote-tier.ts';
 import type { StoredTerm } from '../log/terms.ts';
 import { newerFormat } from '../newer-format.ts';
 import { parseSegmentName, segmentName } from '../segment/files.ts';
 import type { Crc32 } from '../wal/frame.ts';
 
 const MAGIC = 0x464c534e;
-const VERSION = 4;
+const VERSION = 5;
+/** Releases below feature level 15 read this one. */
+const LOCAL_VERSION = 4;
 const HEADER_BYTES = 16;
 /** How many of the snapshots that recovery may use are kept: the newest, and the previous one in case the newest is damaged. */
 const KEPT = 2;
@@ -57,9 +62,12 @@ export interface SegmentSnapshot {
   readonly tombstoneFloor: number;
   /** Reserved. */
   readonly abortedTransactions?: unknown;
+  readonly remote?: RemoteTier | undefined;
   /** The owner's state at nextOffset. */
   readonly state: Uint8Array | undefined;
 }
+
+type StoredFields = Omit<SegmentSnapshot, 'state' | 'remote'> & { readonly remote?: string };
 
 /** Returns the log position at the end of the snapshot, or undefined for version 1. */
 export function positionOf({ chain, lastIndex, lastTerm, nextOffset }: SegmentSnapshot): LogPosition | undefined {
@@ -79,12 +87,12 @@ export function encodeSnapshot(snapshot: SegmentSnapshot, crc32: Crc32): Uint8Ar
 
 /** Returns the file's bytes without a copy of the state, which has tens of megabytes for a long queue. */
 export function snapshotParts(snapshot: SegmentSnapshot, crc32: Crc32): Uint8Array[] {
-  const { state, ...described } = snapshot;
-  const json = new TextEncoder().encode(JSON.stringify(described));
+  const { state, remote, ...described } = snapshot;
+  const json = new TextEncoder().encode(JSON.stringify({ ...described, remote: remote && toBase64(encodeRemoteTier(remote)) }));
   const bytes = new Uint8Array(HEADER_BYTES + json.length);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, MAGIC);
-  view.setUint16(4, VERSION);
+  view.setUint16(4, remote === undefined ? LOCAL_VERSION : VERSION);
   view.setUint16(6, state === undefined ? 0 : 1);
   view.setUint32(12, json.length);
   bytes.set(json, HEADER_BYTES);
@@ -110,9 +118,10 @@ export function decodeSnapshot(bytes: Uint8Array, crc32: Crc32): SegmentSnapshot
   if (view.getUint32(0) !== MAGIC || version < 1 || view.getUint32(8) !== checksumOf(bytes, version, crc32)) return undefined;
   if (version > VERSION) throw newerFormat('A snapshot', version, VERSION);
   const jsonEnd = HEADER_BYTES + view.getUint32(12);
-  const described = JSON.parse(new TextDecoder().decode(bytes.subarray(HEADER_BYTES, jsonEnd))) as Omit<SegmentSnapshot, 'state'>;
+  const { remote, ...described } = JSON.parse(new TextDecoder().decode(bytes.subarray(HEADER_BYTES, jsonEnd))) as StoredFields;
+  const tier = remote === undefined ? {} : { remote: decodeRemoteTier(must(fromBase64(remote), 'the remote tier is base64')) };
   const state = view.getUint16(6) === 1 ? bytes.subarray(jsonEnd) : undefined;
-  if (version >= 3) return { ...described, configuration: described.configuration, state };
+  if (version >= 3) return { ...described, ...tier, configuration: described.configuration, state };
   const uncleaned = { tombstoneFloor: 0, firstIndex: described.firstReplicableIndex ?? 1 };
   if (version === 2) return { ...described, ...uncleaned, configuration: described.configuration, state };
   const { lastIndex, nextOffset, terms, configuration } = described;

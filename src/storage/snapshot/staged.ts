@@ -131,7 +131,9 @@ export class StagedSnapshot implements Staging {
 
   /** Returns undefined if the snapshot has only state and no segments. */
   async #lastOfSegments(snapshot: SegmentSnapshot): Promise<LogPosition | undefined> {
-    const { firstIndex, logStartOffset } = snapshot;
+    const { firstIndex, remote } = snapshot;
+    // With a remote tier, the log may begin long before its segments do.
+    const logStartOffset = remote === undefined ? snapshot.logStartOffset : snapshot.nextOffset;
     const { segments, leftovers } = await findSegments(this.#disk, this.directory, await this.#disk.list(this.directory));
     if (leftovers.length > 0) throw this.#damaged(`${leftovers[0]} belongs to no segment`);
     let last: LogPosition | undefined;

@@ -70,8 +70,8 @@ export class ProduceLoad {
 }
 
 /** Estimates how many bytes a reader is behind the end of its log, assuming that all records have the same size. */
-export function bytesBehind(log: Pick<PartitionLog, 'logStartOffset' | 'nextOffset' | 'sizeBytes'>, offset: number): number {
-  return (log.sizeBytes * (log.nextOffset - offset)) / Math.max(1, log.nextOffset - log.logStartOffset);
+export function bytesBehind(log: Pick<PartitionLog, 'localStartOffset' | 'nextOffset' | 'sizeBytes'>, offset: number): number {
+  return (log.sizeBytes * (log.nextOffset - offset)) / Math.max(1, log.nextOffset - log.localStartOffset);
 }
 
 /** The share of one stream, and the readers that are waiting for it. */

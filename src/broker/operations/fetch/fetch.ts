@@ -13,6 +13,7 @@ import type { Isolation, Partition } from '../../partition/partition.ts';
 import { abortedInBoth, type TransactionalRun } from '../../partition/transactional-run.ts';
 import type { BrokerContext } from '../context.ts';
 import { bytesBehind, CatchUpReads, OLD_DATA_BYTES } from './catch-up-reads.ts';
+import { Downloads } from './downloads.ts';
 import { checkLosses } from './losses.ts';
 import { selectReadReplica } from './nearest-replica.ts';
 import { MAX_PARTITION_BYTES } from './read.ts';
@@ -111,6 +112,8 @@ class Fetching<P extends FetchPosition> implements Fetched<P> {
   error: unknown;
   /** The next batch does not fit in this response. */
   isFull = false;
+  /** The next batch is on its way from the bucket. */
+  isDownloading = false;
 
   constructor(position: P) {
     this.position = position;
@@ -200,6 +203,7 @@ class DelayedFetch<P extends FetchPosition> {
   /** The next data to read is old, so the read must yield to producers. */
   #isHeldBack = false;
   #lacksMemory = false;
+  #downloads: Downloads | undefined;
   /** An object of its own, because the broker's set keeps what it has deleted until the next full collection. */
   readonly #load = { reads: 0, pendingBytes: 0 };
 
@@ -339,6 +343,7 @@ class DelayedFetch<P extends FetchPosition> {
   release(): void {
     if (this.#context.fetchLoad.streams.delete(this.#load)) this.#memory.add(-this.pendingBytes);
     this.#unwatch?.();
+    this.#downloads?.close();
     for (const release of this.#releases.splice(0)) release();
   }
 
@@ -403,8 +408,8 @@ class DelayedFetch<P extends FetchPosition> {
     }
   }
 
-  #hasMore({ partition, left, nextOffset, error, readElsewhere }: Fetching<P>): boolean {
-    if (partition === undefined || left <= 0 || error !== undefined || readElsewhere !== undefined) return false;
+  #hasMore({ partition, left, nextOffset, error, readElsewhere, isDownloading }: Fetching<P>): boolean {
+    if (partition === undefined || left <= 0 || isDownloading || error !== undefined || readElsewhere !== undefined) return false;
     return nextOffset < partition.readableTo(this.#params.isolation);
   }
 
@@ -423,8 +428,18 @@ class DelayedFetch<P extends FetchPosition> {
     this.#memory.add(run.bytes);
   }
 
-  /** Returns undefined if the read must yield to producers. */
+  /** Returns false if the read would not wait for the bucket. Otherwise the other partitions go on, and the download wakes the fetch. */
+  #awaitsDownload(one: Fetching<P>): boolean {
+    const download = one.partition?.tiered.prepare(one.nextOffset);
+    if (download === undefined) return false;
+    this.#downloads ??= new Downloads(() => this.#wake());
+    this.#downloads.add(one, download);
+    return true;
+  }
+
+  /** Returns undefined if the read must yield to producers, or wait for the bucket. */
   #begin(one: Fetching<P>, bytes: number): Read<P> | undefined {
+    if (this.#awaitsDownload(one)) return undefined;
     const partition = one.partition as Partition;
     const isOld = bytesBehind(partition.replica.log, one.nextOffset) > OLD_DATA_BYTES;
     if (isOld && !this.#catchUpReads.begin(this.#resumed, bytes)) {

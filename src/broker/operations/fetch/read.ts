@@ -234,10 +234,21 @@ export class ReadSession implements InFlightFetches {
       const [reader] = this.#queue;
       if (reader === undefined || this.throttle.holds(() => this.resume())) return;
       this.#queue.delete(reader);
+      if (this.#awaitsDownload(reader)) continue;
       const bytes = readableBytes(this.#context.quotas, this.caller, Math.min(this.#maxBytes, this.#credit));
       const isOld = bytesBehind(reader.partition.replica.log, reader.offset) > OLD_DATA_BYTES;
       if (!isOld || this.#catchUpReads.begin(reader, bytes)) void this.#read(reader, bytes, isOld);
     }
+  }
+
+  /** A reader that waits for the bucket takes neither credit nor a turn from the others. */
+  #awaitsDownload(reader: Reader): boolean {
+    const download = reader.partition.tiered.prepare(reader.offset);
+    void download?.then(() => {
+      if (reader.state === 'queued') reader.state = 'waiting';
+      this.wake(reader);
+    });
+    return download !== undefined;
   }
 
   async #read(reader: Reader, reserved: number, isOld: boolean): Promise<void> {

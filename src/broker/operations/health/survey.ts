@@ -71,6 +71,7 @@ export async function nextBatch(
   for (let reads = 0; reads < (skipAborted ? MAX_READS_OF_ABORTED : MAX_READS); reads++) {
     from = Math.max(from, partition.logStartOffset);
     if (from >= end) return 'none';
+    if (partition.tiered.isRemote(from)) return { offset: from, timeMs: partition.tiered.estimatedTime(from) };
     const run = await partition.log.read(from, end, reads === 0 ? 1 : BYTES_AFTER_MARKER).catch(notKnown);
     if (run === undefined) break;
     const headers = run.chunks.flatMap(splitBatches).map((batch) => readBatchHeader(batch));

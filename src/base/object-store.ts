@@ -1,0 +1,94 @@
+/**
+ * The interfaces to a bucket. `src/platform/object-store` implements them for S3, Azure and a folder, and the simulation in memory. All
+ * pass the same contract test.
+ */
+import type { Abortable } from './abort.ts';
+import { FlotillaError } from './errors.ts';
+
+/**
+ * Keys are relative to the store's URL, and consist of letters, digits, `-`, `.` and `/`. Each call makes one attempt, and has no timeout
+ * of its own. It rejects with a {@link RemoteStorageError}, or with anything once its signal has fired.
+ */
+export interface ObjectStore {
+  /**
+   * Stores the parts as one object, which appears whole or not at all, and is durable when this resolves. A call that has failed may still
+   * take effect at any later time, and may still read the parts.
+   */
+  put(key: string, parts: readonly Uint8Array[], signal: Abortable): Promise<void>;
+  /**
+   * Resolves with undefined if there is no such object, and with fewer bytes if it ends before the range does. The caller owns the result's
+   * whole ArrayBuffer.
+   */
+  get(key: string, range: ByteRange | undefined, signal: Abortable): Promise<Uint8Array | undefined>;
+  /** Lists what lies directly in a folder, in the order of the keys. The folder is empty or ends with a slash. */
+  list(folder: string, from: ListPosition, signal: Abortable): Promise<ListPage>;
+  /** A missing object is not an error. */
+  delete(key: string, signal: Abortable): Promise<void>;
+  close(): Promise<void>;
+}
+
+export interface ByteRange {
+  readonly position: number;
+  readonly length: number;
+}
+
+export interface ListPosition {
+  /** Only objects with a greater key are listed. */
+  readonly after?: string | undefined;
+  /** From the page before. */
+  readonly token?: string | undefined;
+}
+
+/** Even an empty page may have a token. */
+export interface ListPage {
+  readonly objects: readonly StoredObject[];
+  /** The folders that hold an object at any depth. Each is a whole path that ends with a slash. */
+  readonly folders: readonly string[];
+  /** Undefined on the last page. */
+  readonly token: string | undefined;
+}
+
+export interface StoredObject {
+  readonly key: string;
+  readonly bytes: number;
+  /** Milliseconds since the epoch, by the store's clock. */
+  readonly modifiedMs: number;
+}
+
+/** Encrypts and authenticates blocks with the operator's keys. */
+export interface BlockCipher {
+  /** Uses the first key. `context` is authenticated, but not stored. */
+  encrypt(plain: Uint8Array, context: string): Uint8Array[];
+  /** The caller owns the result's whole ArrayBuffer. */
+  decrypt(stored: Uint8Array, context: string): Uint8Array | 'unknown-key' | 'forged';
+}
+
+/** What a process needs to use buckets. */
+export interface RemotePlatform {
+  /** Makes no request. Rejects with a {@link RemoteStorageError} if the URL or the login's settings are wrong. */
+  openStore(url: string): Promise<ObjectStore>;
+  /** Undefined if no key is configured. */
+  readonly cipher: BlockCipher | undefined;
+}
+
+/**
+ * - `unavailable`: the store is down, slow or overloaded.
+ * - `refused`: the URL, the login, its rights or the encryption keys are wrong, or this release is too old.
+ * - `missing`, `damaged`: an object is gone, or has other bytes than were written.
+ */
+export type RemoteFailure = 'unavailable' | 'refused' | 'missing' | 'damaged';
+
+/** Its code is STORAGE_ERROR, which every client retries. It says nothing about a broker's own disk. */
+export class RemoteStorageError extends FlotillaError {
+  readonly reason: RemoteFailure;
+
+  constructor(reason: RemoteFailure, message: string, options?: { cause?: unknown }) {
+    super('STORAGE_ERROR', message, options);
+    this.reason = reason;
+  }
+}
+
+/** Whether the error says that an object is missing or damaged. */
+export function isObjectLost(error: unknown): error is RemoteStorageError {
+  return error instanceof RemoteStorageError && (error.reason === 'missing' || error.reason === 'damaged');
+}

@@ -1,0 +1,51 @@
+/** Assembles what a broker with a store needs to use it. */
+import { must } from '../../base/assert.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import { Buckets } from '../remote/bucket.ts';
+import { DeletionHorizon } from '../remote/horizon.ts';
+import { RemoteReader } from '../remote/reader.ts';
+import type { RemoteStorage } from '../remote/remote-storage.ts';
+import { StoreProbe } from '../tiers/probe.ts';
+import { Tiers } from '../tiers/tiers.ts';
+import type { TrustedClock } from '../time/trusted-clock.ts';
+import type { AssemblyContext } from './context.ts';
+
+/** Returns undefined if no store is configured. */
+export function assembleRemoteStorage({ options, cluster, dynamic, parts }: AssemblyContext, clock: TrustedClock): RemoteStorage | undefined {
+  const { environment, crc32, log } = options;
+  const { clusterId } = cluster;
+  const { url } = options.config.remote;
+  if (url === undefined) return undefined;
+  const config = () => dynamic.now.remote;
+  const platform = must(options.remote, 'a broker with a store can open it');
+  const buckets = new Buckets(url, { platform, environment, crc32, timeoutMs: () => config().timeoutMs });
+  parts.add('buckets', { stop: () => buckets.close() });
+  const reader = parts.add('reads from the bucket', new RemoteReader({ buckets, environment, log, config }));
+  const horizon = new DeletionHorizon({ clusterId, bucket: buckets.own, environment, clock, config });
+  return { clusterId, buckets, reader, horizon, config };
+}
+
+/** Call it after the partitions were added to the parts. */
+export function assembleTiers(assemblyContext: AssemblyContext, broker: BrokerContext, clock: TrustedClock): void {
+  const { storage, dynamic, parts } = assemblyContext;
+  const { remote, metadata, partitions, environment, log } = broker;
+  if (remote === undefined) return;
+  const self = { brokerId: broker.config.nodeId, directoryId: storage.directoryId, incarnation: storage.incarnation };
+  const shared = { ...remote, self, metadata, environment, log };
+  const probe = parts.add("the store's probe", new StoreProbe(shared));
+  const tiers = new Tiers({
+    ...shared,
+    partitions,
+    probe,
+    clock,
+    requestTimeoutMs: () => dynamic.now.requestTimeoutMs,
+    checkIntervalMs: () => dynamic.now.retentionCheckIntervalMs,
+    async deleteRecords(partition, offset, deadlineMs) {
+      const deleted = await broker.overtaken?.beforeDeletion(partition, offset, 0);
+      await partition.startAt(offset, deadlineMs);
+      await deleted?.(offset);
+    },
+  });
+  broker.storeProbe = probe;
+  broker.tiers = parts.add('tiers', tiers);
+}

@@ -1,0 +1,277 @@
+/** The settings for tiered storage and backups: part of the table in keys.ts. */
+import type { ConfigKey, ConfigValue } from './value.ts';
+
+const INT32_MAX = 2_147_483_647;
+const MIB = 1024 * 1024;
+
+export const remoteKeys = [
+  {
+    key: 'flotilla.remote.storage.url',
+    type: 'string',
+    default: undefined,
+    dynamic: false,
+    doc: 'The store for old records and backups: s3://BUCKET/PREFIX, azure://ACCOUNT/CONTAINER/PREFIX, or file:///FOLDER for a folder that all brokers have mounted. It must be the same on all brokers.',
+  },
+  {
+    key: 'flotilla.remote.storage.timeout.ms',
+    type: 'duration',
+    default: '30s',
+    min: 100,
+    max: INT32_MAX,
+    dynamic: true,
+    doc: 'How long one request to the store may take.',
+  },
+  {
+    key: 'flotilla.remote.storage.adopted.clusters',
+    type: 'list',
+    default: '',
+    dynamic: true,
+    doc: 'Ids of clusters that this one was restored from, and that will never run again. This cluster deletes their objects as the records expire.',
+  },
+  {
+    key: 'flotilla.remote.segment.bytes',
+    type: 'bytes',
+    default: '8MiB',
+    min: 1024,
+    max: 256 * MIB,
+    dynamic: true,
+    doc: 'Size of an object with records. Each upload holds one in memory.',
+  },
+  {
+    key: 'flotilla.remote.segment.ms',
+    type: 'duration',
+    default: '1h',
+    min: 1,
+    dynamic: true,
+    doc: 'How long records wait for an object to fill. Backups do not wait for this.',
+  },
+  {
+    key: 'flotilla.remote.cache.bytes',
+    type: 'bytes',
+    default: '64MiB',
+    min: 1024,
+    dynamic: true,
+    doc: 'Memory for the records that are read from the store, for all readers together.',
+  },
+  {
+    key: 'flotilla.remote.delete.delay.ms',
+    type: 'duration',
+    default: '3d',
+    min: 1000,
+    dynamic: true,
+    doc: 'How long the store keeps backups, deleted topics and expired records.',
+  },
+  {
+    key: 'flotilla.remote.audit.interval.ms',
+    type: 'duration',
+    default: '1d',
+    min: 0,
+    dynamic: true,
+    doc: "How often a leader checks that the store has all its partition's objects. 0 turns that off.",
+  },
+  {
+    key: 'remote.log.manager.task.interval.ms',
+    type: 'duration',
+    default: '1s',
+    min: 1,
+    max: INT32_MAX,
+    dynamic: true,
+    doc: 'How often a broker looks for records to upload.',
+  },
+  {
+    key: 'remote.log.manager.copier.thread.pool.size',
+    type: 'int',
+    default: '4',
+    min: 1,
+    max: 1024,
+    dynamic: true,
+    doc: 'Number of objects that a broker uploads at once.',
+  },
+  {
+    key: 'remote.log.manager.copy.max.bytes.per.second',
+    type: 'bytes',
+    default: '9007199254740991',
+    min: 1,
+    dynamic: true,
+    doc: 'Bytes per second that a broker uploads to the remote tier.',
+  },
+  {
+    key: 'remote.log.manager.fetch.max.bytes.per.second',
+    type: 'bytes',
+    default: '9007199254740991',
+    min: 1,
+    dynamic: true,
+    doc: 'Bytes per second that a broker downloads for readers.',
+  },
+  {
+    key: 'flotilla.backup.interval.ms',
+    type: 'duration',
+    default: '0',
+    min: 0,
+    max: INT32_MAX,
+    dynamic: true,
+    doc: 'The store has a backup of everything that is older than this. 0 turns backups off.',
+  },
+  {
+    key: 'flotilla.log.remote.storage.enable',
+    type: 'enum',
+    default: 'false',
+    values: ['true', 'false'],
+    dynamic: true,
+    doc: 'Whether old records move to the store. Compacted topics stay on the disks.',
+  },
+  {
+    key: 'flotilla.log.remote.copy.disable',
+    type: 'enum',
+    default: 'false',
+    values: ['true', 'false'],
+    dynamic: true,
+    doc: 'Whether no more records move to the store. Those that are there stay readable.',
+  },
+  {
+    key: 'flotilla.log.remote.delete.on.disable',
+    type: 'enum',
+    default: 'false',
+    values: ['true', 'false'],
+    dynamic: true,
+    doc: 'Whether the records that are only in the store are deleted when remote.storage.enable becomes false.',
+  },
+  {
+    key: 'log.local.retention.ms',
+    type: 'duration',
+    default: '-2',
+    min: -2,
+    dynamic: true,
+    doc: 'How long the disks keep records that are in the store. -2 means retention.ms, and -1 no limit.',
+  },
+  {
+    key: 'log.local.retention.bytes',
+    type: 'bytes',
+    default: '-2',
+    min: -2,
+    dynamic: true,
+    doc: 'Bytes per partition that the disks keep of records that are in the store. -2 means retention.bytes, and -1 no limit.',
+  },
+  {
+    key: 'log.remote.copy.lag.ms',
+    type: 'duration',
+    default: '0',
+    min: -1,
+    dynamic: true,
+    doc: 'Age at which a segment is uploaded, if backups are off. 0 means at once, and -1 local.retention.ms.',
+  },
+  {
+    key: 'log.remote.copy.lag.bytes',
+    type: 'bytes',
+    default: '-1',
+    min: -1,
+    dynamic: true,
+    doc: 'Bytes of newer records after which a segment is uploaded, if backups are off. 0 means at once, and -1 local.retention.bytes.',
+  },
+] as const satisfies readonly ConfigKey[];
+
+type RemoteKey = (typeof remoteKeys)[number]['key'];
+
+/** Part of the table in topic-keys.ts. */
+export const tieringKeys = [
+  { broker: 'flotilla.log.remote.storage.enable', key: 'remote.storage.enable', type: 'enum', values: ['true', 'false'] },
+  { broker: 'flotilla.log.remote.copy.disable', key: 'remote.log.copy.disable', type: 'enum', values: ['true', 'false'] },
+  { broker: 'flotilla.log.remote.delete.on.disable', key: 'remote.log.delete.on.disable', type: 'enum', values: ['true', 'false'] },
+  { broker: 'log.local.retention.ms', key: 'local.retention.ms', type: 'duration', min: -2 },
+  { broker: 'log.local.retention.bytes', key: 'local.retention.bytes', type: 'bytes', min: -2 },
+  { broker: 'log.remote.copy.lag.ms', key: 'remote.copy.lag.ms', type: 'duration', min: -1 },
+  { broker: 'log.remote.copy.lag.bytes', key: 'remote.copy.lag.bytes', type: 'bytes', min: -1 },
+] as const;
+
+/** Sizes are in bytes and times in milliseconds. */
+export interface RemoteConfig {
+  /** flotilla.remote.storage.url, without a slash at its end. Undefined if the broker has no store. */
+  readonly url: string | undefined;
+  /** flotilla.remote.storage.timeout.ms */
+  readonly timeoutMs: number;
+  /** flotilla.remote.storage.adopted.clusters: the clusters that this one was restored from, and whose expired objects it may delete. */
+  readonly adoptedClusters: readonly string[];
+  /** flotilla.remote.segment.bytes */
+  readonly segmentBytes: number;
+  /** flotilla.remote.segment.ms: the longest that a record waits for its upload. */
+  readonly segmentMs: number;
+  /** flotilla.remote.cache.bytes */
+  readonly cacheBytes: number;
+  /** flotilla.remote.delete.delay.ms */
+  readonly deleteDelayMs: number;
+  /** flotilla.remote.audit.interval.ms. 0 means never. */
+  readonly auditIntervalMs: number;
+  /** remote.log.manager.task.interval.ms */
+  readonly taskIntervalMs: number;
+  /** remote.log.manager.copier.thread.pool.size */
+  readonly concurrentUploads: number;
+  /** remote.log.manager.copy.max.bytes.per.second */
+  readonly uploadBytesPerSecond: number;
+  /** remote.log.manager.fetch.max.bytes.per.second */
+  readonly downloadBytesPerSecond: number;
+  /** flotilla.backup.interval.ms. 0 means no backups. */
+  readonly backupIntervalMs: number;
+}
+
+/** A topic's settings for tiered storage. A negative limit is none of its own, since the wider limit applies anyway. */
+export interface TieringConfig {
+  /** remote.storage.enable */
+  readonly isEnabled: boolean;
+  /** remote.log.copy.disable */
+  readonly isCopyDisabled: boolean;
+  /** remote.log.delete.on.disable */
+  readonly deletesOnDisable: boolean;
+  readonly localRetentionMs: number;
+  readonly localRetentionBytes: number;
+  readonly copyLagMs: number;
+  readonly copyLagBytes: number;
+}
+
+interface RemoteValues {
+  readonly number: (key: RemoteKey) => number;
+  readonly text: (key: RemoteKey) => string | undefined;
+  readonly list: (key: RemoteKey) => readonly string[];
+}
+
+export function remoteConfig({ number, text, list }: RemoteValues): RemoteConfig {
+  return {
+    url: text('flotilla.remote.storage.url')?.replace(/\/$/, ''),
+    timeoutMs: number('flotilla.remote.storage.timeout.ms'),
+    adoptedClusters: list('flotilla.remote.storage.adopted.clusters'),
+    segmentBytes: number('flotilla.remote.segment.bytes'),
+    segmentMs: number('flotilla.remote.segment.ms'),
+    cacheBytes: number('flotilla.remote.cache.bytes'),
+    deleteDelayMs: number('flotilla.remote.delete.delay.ms'),
+    auditIntervalMs: number('flotilla.remote.audit.interval.ms'),
+    taskIntervalMs: number('remote.log.manager.task.interval.ms'),
+    concurrentUploads: number('remote.log.manager.copier.thread.pool.size'),
+    uploadBytesPerSecond: number('remote.log.manager.copy.max.bytes.per.second'),
+    downloadBytesPerSecond: number('remote.log.manager.fetch.max.bytes.per.second'),
+    backupIntervalMs: number('flotilla.backup.interval.ms'),
+  };
+}
+
+export function defaultTiering({ number, text }: RemoteValues): TieringConfig {
+  return {
+    isEnabled: text('flotilla.log.remote.storage.enable') === 'true',
+    isCopyDisabled: text('flotilla.log.remote.copy.disable') === 'true',
+    deletesOnDisable: text('flotilla.log.remote.delete.on.disable') === 'true',
+    localRetentionMs: number('log.local.retention.ms'),
+    localRetentionBytes: number('log.local.retention.bytes'),
+    copyLagMs: number('log.remote.copy.lag.ms'),
+    copyLagBytes: number('log.remote.copy.lag.bytes'),
+  };
+}
+
+/** `value` returns undefined for a key that the topic does not set. */
+export function topicTiering(value: (key: (typeof tieringKeys)[number]['key']) => ConfigValue, defaults: TieringConfig): TieringConfig {
+  return {
+    isEnabled: (value('remote.storage.enable') ?? String(defaults.isEnabled)) === 'true',
+    isCopyDisabled: (value('remote.log.copy.disable') ?? String(defaults.isCopyDisabled)) === 'true',
+    deletesOnDisable: (value('remote.log.delete.on.disable') ?? String(defaults.deletesOnDisable)) === 'true',
+    localRetentionMs: Number(value('local.retention.ms') ?? defaults.localRetentionMs),
+    localRetentionBytes: Number(value('local.retention.bytes') ?? defaults.localRetentionBytes),
+    copyLagMs: Number(value('remote.copy.lag.ms') ?? defaults.copyLagMs),
+    copyLagBytes: Number(value('remote.copy.lag.bytes') ?? defaults.copyLagBytes),
+  };
+}

@@ -1,0 +1,140 @@
+/** A replica's records in both tiers: in the bucket below the log's local start, and on the disk from there on. */
+import { byIdentity } from '../../base/cache.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { RemoteStorageError } from '../../base/object-store.ts';
+import type { Replica } from '../../raft/types.ts';
+import type { RemoteTier } from '../../storage/log/remote-tier.ts';
+import type { BatchRun } from '../../storage/types.ts';
+import { RemoteDamage } from '../remote/damage.ts';
+import { decodeManifest, type Row } from '../remote/manifest.ts';
+import type { RemoteLog, RemoteReader, RemoteRun } from '../remote/reader.ts';
+import { bytesOf } from '../remote/row-tree.ts';
+import type { SegmentIndex } from '../remote/segment.ts';
+import { AbortedIndex } from './aborted-index.ts';
+
+/** Only logs that are read from the bucket keep their rows decoded. */
+const rowsForReading = byIdentity((tier: RemoteTier) => decodeManifest(tier).rows);
+
+const sizesOf = byIdentity((tier: RemoteTier) => {
+  const { rows } = decodeManifest(tier);
+  const belowLocalStart = rows.reduce((sum, row) => sum + row.bytes * shareBelow(row, tier.localStartOffset), 0);
+  return { all: bytesOf(rows), belowLocalStart: Math.round(belowLocalStart) };
+});
+
+/** The aborted transactions of a segment in the bucket. Undefined if it has none. */
+export const abortedOfSegment = byIdentity(({ aborted }: SegmentIndex) => {
+  if (aborted.length === 0) return undefined;
+  const index = new AbortedIndex();
+  for (const transaction of aborted) index.add(transaction);
+  return index;
+});
+
+export class TieredLog {
+  readonly #replica: Pick<Replica, 'log'>;
+  readonly #reader: RemoteReader | undefined;
+  #damage: RemoteDamage | undefined;
+
+  /** `reader` is undefined if this broker has no store. */
+  constructor(replica: Pick<Replica, 'log'>, reader: RemoteReader | undefined) {
+    this.#replica = replica;
+    this.#reader = reader;
+  }
+
+  get damage(): RemoteDamage {
+    this.#damage ??= new RemoteDamage();
+    return this.#damage;
+  }
+
+  /** Whether some records are only in the bucket. */
+  get isPartlyRemote(): boolean {
+    return this.isRemote(this.#replica.log.logStartOffset);
+  }
+
+  /** The size of the records in the bucket, whether or not they are on the disk too. */
+  get remoteBytes(): number {
+    const { remote } = this.#replica.log;
+    return remote === undefined ? 0 : sizesOf(remote).all;
+  }
+
+  /** The size of the whole log, with each record counted once. It is an estimate if the tiers meet within an object. */
+  get totalBytes(): number {
+    const { remote, sizeBytes } = this.#replica.log;
+    return sizeBytes + (remote !== undefined && this.isPartlyRemote ? sizesOf(remote).belowLocalStart : 0);
+  }
+
+  /** Whether a read at the offset goes to the bucket. */
+  isRemote(offset: number): boolean {
+    const { log } = this.#replica;
+    return log.remote !== undefined && offset < log.localStartOffset && offset >= log.logStartOffset;
+  }
+
+  /** Returns undefined if a read at the offset would not wait for the bucket. Otherwise it starts the download, and says when to ask again. */
+  prepare(offset: number): Promise<void> | undefined {
+    return this.isRemote(offset) ? this.#reader?.prepare(this.#remote, offset) : undefined;
+  }
+
+  /** See PartitionLog.read. All records in the bucket are stable, so `untilOffset` limits only local reads. Errors: RemoteStorageError too. */
+  read(fromOffset: number, untilOffset: number, maxBytes: number): Promise<BatchRun | RemoteRun> {
+    const { log } = this.#replica;
+    if (this.isRemote(fromOffset)) return this.#readRemote(fromOffset, untilOffset, maxBytes);
+    return log.read(fromOffset, untilOffset, maxBytes).catch((error: unknown) => {
+      if (!wasDropped(error) || !this.isRemote(fromOffset)) throw error;
+      return this.#readRemote(fromOffset, untilOffset, maxBytes);
+    });
+  }
+
+  /** See PartitionLog.offsetForTime. In the bucket, the answer may be up to a block too early. */
+  async offsetForTime(timestampMs: number, fromOffset: number = this.#replica.log.logStartOffset): Promise<number | undefined> {
+    for (;;) {
+      const { log } = this.#replica;
+      const { localStartOffset } = log;
+      const from = Math.max(fromOffset, log.logStartOffset);
+      const remote = this.isRemote(from) ? await this.#usableReader.offsetForTime(this.#remote, timestampMs, from) : undefined;
+      if (remote !== undefined) return remote;
+      // Records that leave the disk during the search must be looked for in the bucket.
+      const hasMoved = () => log.remote !== undefined && log.localStartOffset > localStartOffset;
+      try {
+        const local = await log.offsetForTime(timestampMs, Math.max(from, log.localStartOffset));
+        if (!hasMoved()) return local;
+      } catch (error) {
+        if (!wasDropped(error) || !hasMoved()) throw error;
+      }
+    }
+  }
+
+  /** Estimates the time of a record in the bucket from the manifest alone. Returns -1 if it is not known. */
+  estimatedTime(offset: number): number {
+    const { rows } = decodeManifest(this.#replica.log.remote);
+    const at = rows.findIndex(({ nextOffset }) => nextOffset > offset);
+    const [row, before = -1] = [rows[at], rows[at - 1]?.maxTimestamp];
+    if (row === undefined || before < 0 || before > row.maxTimestamp) return row?.maxTimestamp ?? -1;
+    return Math.round(before + (row.maxTimestamp - before) * shareBelow(row, offset + 1));
+  }
+
+  async #readRemote(fromOffset: number, untilOffset: number, maxBytes: number): Promise<BatchRun | RemoteRun> {
+    const run = await this.#usableReader.read(this.#remote, fromOffset, maxBytes);
+    if (run.bytes > 0) return run;
+    // The topic was once compacted, and the rest of the block is a gap.
+    run.release?.();
+    return this.read(run.nextOffset, untilOffset, maxBytes);
+  }
+
+  get #remote(): RemoteLog {
+    const { remote, localStartOffset } = this.#replica.log;
+    return { rows: remote === undefined ? [] : rowsForReading(remote), localStartOffset, damage: this.damage };
+  }
+
+  get #usableReader(): RemoteReader {
+    if (this.#reader !== undefined) return this.#reader;
+    throw new RemoteStorageError('refused', 'These records are in a bucket, and this broker has none. Set flotilla.remote.storage.url.');
+  }
+}
+
+/** The share of a range's offsets that lie below the offset. */
+export function shareBelow({ baseOffset, nextOffset }: Pick<Row, 'baseOffset' | 'nextOffset'>, offset: number): number {
+  return offset >= nextOffset ? 1 : Math.max(0, offset - baseOffset) / Math.max(1, nextOffset - baseOffset);
+}
+
+function wasDropped(error: unknown): boolean {
+  return error instanceof FlotillaError && error.code === 'OFFSET_OUT_OF_RANGE';
+}

@@ -1,0 +1,168 @@
+/** An object store as the broker uses it: with checked blocks, a timeout and a few retries for each request, and counts. */
+import { abortError, throwIfAborted } from '../../base/abort.ts';
+import { backoffMs } from '../../base/backoff.ts';
+import { concurrently } from '../../base/concurrently.ts';
+import type { Environment } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import {
+  type ByteRange,
+  type ListPage,
+  type ObjectStore,
+  type RemotePlatform,
+  RemoteStorageError,
+  type StoredObject,
+} from '../../base/object-store.ts';
+import { pause } from '../../base/pause.ts';
+import type { Crc32 } from '../../storage/wal/frame.ts';
+import { within } from '../time/deadline.ts';
+import { type BlockCodec, type BlockReference, missing, ObjectWriter, openBlock, openBlocks } from './blocks.ts';
+
+/** Stores fail a small share of all requests, and expect a retry. */
+const ATTEMPTS = 3;
+const CONCURRENT_DELETES = 8;
+
+export type RequestKind = 'put' | 'get' | 'list' | 'delete';
+
+/** Totals since the process started. */
+export class RemoteTraffic {
+  readonly requests: Record<RequestKind, number> = { put: 0, get: 0, list: 0, delete: 0 };
+  readonly failures: Record<RequestKind, number> = { put: 0, get: 0, list: 0, delete: 0 };
+  uploadedBytes = 0;
+  downloadedBytes = 0;
+}
+
+export interface BucketOptions {
+  readonly platform: RemotePlatform;
+  readonly environment: Environment;
+  readonly crc32: Crc32;
+  /** The time for one request. */
+  readonly timeoutMs: () => number;
+}
+
+/** Every method that takes a signal can reject with a RemoteStorageError, or with ABORTED. */
+export class Bucket {
+  readonly url: string;
+  readonly #options: BucketOptions;
+  readonly #codec: BlockCodec;
+  readonly #traffic: RemoteTraffic;
+  #store: Promise<ObjectStore> | undefined;
+
+  constructor(url: string, options: BucketOptions, traffic = new RemoteTraffic()) {
+    this.url = url;
+    this.#options = options;
+    this.#codec = { crc32: options.crc32, cipher: options.platform.cipher };
+    this.#traffic = traffic;
+  }
+
+  /** Begins an object for {@link put}. */
+  writer(key: string): ObjectWriter {
+    return new ObjectWriter(key, this.#codec);
+  }
+
+  /** An attempt that failed may still be reading the object's bytes. So their memory may be reused only if `isSettled` is true. */
+  async put({ key, parts, bytes }: ObjectWriter, signal: AbortSignal): Promise<{ readonly isSettled: boolean }> {
+    let attempts = 0;
+    await this.#request('put', signal, (store, limit) => {
+      attempts++;
+      return store.put(key, parts, limit);
+    });
+    this.#traffic.uploadedBytes += bytes;
+    return { isSettled: attempts === 1 };
+  }
+
+  /** Resolves with the block's body. The caller owns its whole ArrayBuffer. */
+  async read(key: string, block: BlockReference, signal: AbortSignal): Promise<Uint8Array> {
+    return openBlock(key, await this.#get(key, block, signal), block, this.#codec);
+  }
+
+  /** Resolves with the bodies of all the object's blocks. */
+  async readAll(key: string, signal: AbortSignal): Promise<Uint8Array[]> {
+    return openBlocks(key, await this.#get(key, undefined, signal), this.#codec);
+  }
+
+  /** Yields the objects that lie directly in the folder, in order. With `after`, only those with a greater key. */
+  async *objects(folder: string, signal: AbortSignal, after?: string): AsyncGenerator<StoredObject> {
+    for await (const { objects } of this.#pages(folder, after, signal)) yield* objects;
+  }
+
+  /** Yields the folders that lie directly in the folder, as whole paths. */
+  async *folders(folder: string, signal: AbortSignal): AsyncGenerator<string> {
+    for await (const { folders } of this.#pages(folder, undefined, signal)) yield* folders;
+  }
+
+  delete(keys: readonly string[], signal: AbortSignal): Promise<void> {
+    return concurrently(keys, CONCURRENT_DELETES, (key) => this.#request('delete', signal, (store, limit) => store.delete(key, limit)));
+  }
+
+  async close(): Promise<void> {
+    await (await this.#store?.catch(() => undefined))?.close();
+  }
+
+  async #get(key: string, range: ByteRange | undefined, signal: AbortSignal): Promise<Uint8Array> {
+    const bytes = await this.#request('get', signal, (store, limit) => store.get(key, range, limit));
+    if (bytes === undefined) throw missing(key);
+    this.#traffic.downloadedBytes += bytes.length;
+    return bytes;
+  }
+
+  async *#pages(folder: string, after: string | undefined, signal: AbortSignal): AsyncGenerator<ListPage> {
+    let token: string | undefined;
+    do {
+      const page = await this.#request('list', signal, (store, limit) => store.list(folder, { after, token }, limit));
+      yield page;
+      token = page.token;
+    } while (token !== undefined);
+  }
+
+  async #request<T>(kind: RequestKind, signal: AbortSignal, send: (store: ObjectStore, limit: AbortSignal) => Promise<T>): Promise<T> {
+    const { environment } = this.#options;
+    const timeoutMs = this.#options.timeoutMs();
+    for (let attempt = 1; ; attempt++) {
+      throwIfAborted(signal);
+      this.#traffic.requests[kind]++;
+      try {
+        return await within(environment, timeoutMs, signal, 'a request to the store', async (limit) => send(await this.#open(), limit));
+      } catch (error) {
+        throwIfAborted(signal);
+        this.#traffic.failures[kind]++;
+        if (error instanceof FlotillaError && error.code === 'REQUEST_TIMED_OUT')
+          throw new RemoteStorageError('unavailable', `The store ${this.url} did not answer within ${timeoutMs} ms. Try again.`);
+        if (attempt === ATTEMPTS || !(error instanceof RemoteStorageError && error.reason === 'unavailable')) throw error;
+      }
+      await pause(environment, backoffMs(attempt, environment), signal, abortError);
+    }
+  }
+
+  #open(): Promise<ObjectStore> {
+    this.#store ??= this.#options.platform.openStore(this.url).catch((error: unknown) => {
+      this.#store = undefined;
+      throw error;
+    });
+    return this.#store;
+  }
+}
+
+/** A cluster's own bucket, and those of the clusters that it was restored from. */
+export class Buckets {
+  readonly traffic = new RemoteTraffic();
+  readonly own: Bucket;
+  readonly #options: BucketOptions;
+  readonly #byUrl = new Map<string, Bucket>();
+
+  constructor(ownUrl: string, options: BucketOptions) {
+    this.#options = options;
+    this.own = this.at(ownUrl);
+  }
+
+  /** `origin` is a URL, or empty for the own bucket. */
+  at(origin: string): Bucket {
+    if (origin === '') return this.own;
+    const bucket = this.#byUrl.get(origin) ?? new Bucket(origin, this.#options, this.traffic);
+    this.#byUrl.set(origin, bucket);
+    return bucket;
+  }
+
+  async close(): Promise<void> {
+    for (const bucket of this.#byUrl.values()) await bucket.close();
+  }
+}

@@ -1,0 +1,87 @@
+/**
+ * The keys of the objects, below the store's URL. Only a broker's probe is ever overwritten.
+ *
+ *   CLUSTER/topics/TOPICID/PARTITION/END-GENERATION-TERM-NONCE.segment   records (segment.ts)
+ *   CLUSTER/topics/TOPICID/PARTITION/END-GENERATION-TERM-NONCE.page      rows that a manifest has spilled (manifest.ts)
+ *   CLUSTER/backups/TIME-NONCE.backup                                    a complete backup (../backup)
+ *   CLUSTER/brokers/ID.probe                                             shows that a broker uses this store (../tiers/probe.ts)
+ *
+ * END is the offset after the object's last record, and TIME is when the backup began, in milliseconds since the epoch. Both have 16
+ * digits, so a listing is in their order. GENERATION and TERM are those of the leader that wrote the object. NONCE is 16 random hex digits.
+ */
+import type { Random } from '../../base/environment.ts';
+import { type BrokerId, type ClusterId, randomUuid, type TopicId } from '../../base/ids.ts';
+
+const DIGITS = 16;
+const LOG_OBJECT = /\/(\d{16})-(\d+)-(\d+)-[0-9a-f]{16}\.(segment|page)$/;
+const BACKUP = /\/backups\/(\d{16})-[0-9a-f]{16}\.backup$/;
+
+export interface LogObject {
+  readonly nextOffset: number;
+  readonly generation: number;
+  readonly term: number;
+  readonly kind: 'segment' | 'page';
+}
+
+export function topicFolder(clusterId: ClusterId, topicId: TopicId): string {
+  return `${clusterId}/topics/${topicId}/`;
+}
+
+export function partitionFolder(clusterId: ClusterId, topicId: TopicId, partition: number): string {
+  return `${topicFolder(clusterId, topicId)}${partition}/`;
+}
+
+/** The cluster that wrote an object or a folder. */
+export function clusterOf(key: string): ClusterId {
+  return key.slice(0, key.indexOf('/')) as ClusterId;
+}
+
+export function logObjectName({ nextOffset, generation, term, kind }: LogObject, random: Random): string {
+  return `${sortable(nextOffset)}-${generation}-${term}-${nonce(random)}.${kind}`;
+}
+
+/** Returns undefined for a key that Flotilla did not write. */
+export function parseLogObject(key: string): LogObject | undefined {
+  const [, end, generation, term, kind] = LOG_OBJECT.exec(key) ?? [];
+  if (kind !== 'segment' && kind !== 'page') return undefined;
+  return { nextOffset: Number(end), generation: Number(generation), term: Number(term), kind };
+}
+
+/** A listing after this key begins with the first object that ends above the offset. */
+export function keyBefore(folder: string, offset: number): string {
+  return `${folder}${sortable(offset + 1)}`;
+}
+
+export function backupsFolder(clusterId: ClusterId): string {
+  return `${clusterId}/backups/`;
+}
+
+export function newBackupId(timeMs: number, random: Random): string {
+  return `${sortable(Math.max(0, Math.floor(timeMs)))}-${nonce(random)}`;
+}
+
+export function backupKey(clusterId: ClusterId, backupId: string): string {
+  return `${backupsFolder(clusterId)}${backupId}.backup`;
+}
+
+/** Returns undefined if the key is not that of a backup. */
+export function backupTimeOf(key: string): number | undefined {
+  const time = BACKUP.exec(key)?.[1];
+  return time === undefined ? undefined : Number(time);
+}
+
+export function probesFolder(clusterId: ClusterId): string {
+  return `${clusterId}/brokers/`;
+}
+
+export function probeKey(clusterId: ClusterId, brokerId: BrokerId): string {
+  return `${probesFolder(clusterId)}${brokerId}.probe`;
+}
+
+function sortable(number: number): string {
+  return String(number).padStart(DIGITS, '0');
+}
+
+function nonce(random: Random): string {
+  return randomUuid(() => random.uint32()).slice(-DIGITS);
+}

@@ -1,0 +1,133 @@
+/**
+ * A manifest lists the objects that hold a partition's records. It is in the partition's own log (storage/log/remote-tier.ts). Its rows
+ * form a tree: a row of level 0 names a segment, and any other names a page, which holds rows of the level below. So a manifest has a few
+ * dozen rows however long the history is. The types are those of src/rsm/codec.ts:
+ *
+ *   a manifest:  u8 isTiered, varint rewoundAtMs, varint expiries, for each: varint offset, varint atMs; then the rows
+ *   a page:      one block (blocks.ts) with u8 version 1, and the rows
+ *   the rows:    varint folders, for each: string origin, string path
+ *                varint rows, for each: u8 level, varint folder's number, string name, varint baseOffset, varint offsets, varint bytes,
+ *                  varint maxTimestamp + 1, the reference to the object's last block
+ *
+ * An empty origin means the store of the cluster that has the manifest, or the store that has the page.
+ */
+import { must } from '../../base/assert.ts';
+import { ByteReader, ByteWriter } from '../../rsm/codec.ts';
+import type { RemoteTier } from '../../storage/log/remote-tier.ts';
+import { type BlockReference, newerObject, readReference, writeReference } from './blocks.ts';
+
+const PAGE_VERSION = 1;
+
+export interface Folder {
+  /** The store's URL, or empty. */
+  readonly origin: string;
+  readonly path: string;
+}
+
+export interface Row {
+  readonly level: number;
+  readonly folder: Folder;
+  readonly name: string;
+  readonly baseOffset: number;
+  readonly nextOffset: number;
+  /** The size of the record batches. */
+  readonly bytes: number;
+  /** The greatest batch timestamp in milliseconds since the epoch, or -1 if there is none. */
+  readonly maxTimestamp: number;
+  /** A segment's index, or a page's rows. The object ends with it. */
+  readonly lastBlock: BlockReference;
+}
+
+/** No manifest since `atMs` has named an object that ends at or below the offset. */
+export interface Expiry {
+  readonly offset: number;
+  readonly atMs: number;
+}
+
+export interface Manifest {
+  /** See RemoteTier. */
+  readonly localStartOffset: number;
+  /** Whether local retention has dropped records. A restored topic has records only in the bucket without that. */
+  readonly isTiered: boolean;
+  /** When rows above the log's start were last given up, or 0. Older backups may still name their objects. */
+  readonly rewoundAtMs: number;
+  /** The objects that wait for their deletion, oldest first. */
+  readonly expiries: readonly Expiry[];
+  /** Every folder that has held an object of this log. A restored log has several. */
+  readonly folders: readonly Folder[];
+  /** In the order of their offsets. */
+  readonly rows: readonly Row[];
+}
+
+const EMPTY: Manifest = { localStartOffset: 0, isTiered: false, rewoundAtMs: 0, expiries: [], folders: [], rows: [] };
+
+export function keyOf({ folder, name }: Row): string {
+  return folder.path + name;
+}
+
+export function objectBytes({ lastBlock }: Row): number {
+  return lastBlock.position + lastBlock.length;
+}
+
+export function encodeManifest({ localStartOffset, isTiered, rewoundAtMs, expiries, folders, rows }: Manifest): RemoteTier {
+  const w = new ByteWriter().u8(isTiered ? 1 : 0).varint(rewoundAtMs);
+  w.varint(expiries.length);
+  for (const { offset, atMs } of expiries) w.varint(offset).varint(atMs);
+  writeRows(w, rows, folders);
+  return { localStartOffset, endOffset: rows.at(-1)?.nextOffset ?? 0, manifest: w.finish() };
+}
+
+/** `origin` replaces the empty origins, for a manifest of another cluster. */
+export function decodeManifest(tier: RemoteTier | undefined, origin = ''): Manifest {
+  if (tier === undefined) return EMPTY;
+  const r = new ByteReader(tier.manifest);
+  const [isTiered, rewoundAtMs] = [r.u8() === 1, r.varint()];
+  const expiries = Array.from({ length: r.count(2) }, () => ({ offset: r.varint(), atMs: r.varint() }));
+  return { localStartOffset: tier.localStartOffset, isTiered, rewoundAtMs, expiries, ...readRows(r, origin) };
+}
+
+export function encodePage(rows: readonly Row[]): Uint8Array {
+  const w = new ByteWriter().u8(PAGE_VERSION);
+  writeRows(w, rows, []);
+  return w.finish();
+}
+
+export function decodePage(body: Uint8Array, page: Row): readonly Row[] {
+  const r = new ByteReader(body);
+  if (r.u8() !== PAGE_VERSION) throw newerObject(keyOf(page));
+  return readRows(r, page.folder.origin).rows;
+}
+
+export function isSameFolder(one: Folder, other: Folder): boolean {
+  return one.origin === other.origin && one.path === other.path;
+}
+
+export function distinctFolders(all: readonly Folder[]): Folder[] {
+  const folders: Folder[] = [];
+  for (const folder of all) if (!folders.some((known) => isSameFolder(known, folder))) folders.push(folder);
+  return folders;
+}
+
+function writeRows(w: ByteWriter, rows: readonly Row[], known: readonly Folder[]): void {
+  const folders = distinctFolders([...known, ...rows.map(({ folder }) => folder)]);
+  w.varint(folders.length);
+  for (const { origin, path } of folders) w.string(origin).string(path);
+  w.varint(rows.length);
+  for (const { level, folder, name, baseOffset, nextOffset, bytes, maxTimestamp, lastBlock } of rows) {
+    w.u8(level).varint(folders.findIndex((each) => isSameFolder(each, folder)));
+    w.string(name).varint(baseOffset);
+    w.varint(nextOffset - baseOffset).varint(bytes);
+    writeReference(w.varint(maxTimestamp + 1), lastBlock);
+  }
+}
+
+function readRows(r: ByteReader, origin: string): Pick<Manifest, 'folders' | 'rows'> {
+  const folders = Array.from({ length: r.count(2) }, () => ({ origin: r.string() || origin, path: r.string() }));
+  const rows = Array.from({ length: r.count(13) }, (): Row => {
+    const [level, folder, name, baseOffset] = [r.u8(), must(folders[r.varint()], "a row's folder is listed"), r.string(), r.varint()];
+    const [nextOffset, bytes, maxTimestamp] = [baseOffset + r.varint(), r.varint(), r.varint() - 1];
+    return { level, folder, name, baseOffset, nextOffset, bytes, maxTimestamp, lastBlock: readReference(r) };
+  });
+  r.end();
+  return { folders, rows };
+}

@@ -1,0 +1,242 @@
+/** Reads records from the bucket for all partitions of a broker, and reads ahead of those who read in order. */
+import { must } from '../../base/assert.ts';
+import { forgetOldest } from '../../base/cache.ts';
+import { countReferences, release, retain } from '../../base/counted-buffers.ts';
+import type { Environment, Logger } from '../../base/environment.ts';
+import { isObjectLost, RemoteStorageError } from '../../base/object-store.ts';
+import { ByteRateLimiter } from '../../base/rate-limiter.ts';
+import type { BatchRun } from '../../storage/types.ts';
+import type { RemoteConfig } from '../config/remote.ts';
+import { awaitRate } from '../time/await-rate.ts';
+import type { BlockReference } from './blocks.ts';
+import type { Buckets } from './bucket.ts';
+import type { RemoteDamage } from './damage.ts';
+import { DownloadCache, type Source } from './download-cache.ts';
+import { decodePage, keyOf, type Row } from './manifest.ts';
+import { decodeSegmentIndex, type SegmentBlock, type SegmentIndex, sliceOfBlock } from './segment.ts';
+
+/** The memory for pages, and as much for the indexes of segments. */
+const INDEX_CACHE_BYTES = 4 << 20;
+/** What a decoded page or index takes, for each stored byte and in addition. */
+const DECODED_FACTOR = 6;
+const DECODED_BYTES = 1024;
+/** A scan is read ahead by this multiple of what it has read, so a short one wastes little. */
+const AHEAD_FACTOR = 8;
+const MAX_AHEAD_BYTES = 40 << 20;
+/** All scans together are read ahead by at most this share of the cache. */
+const AHEAD_SHARE = 0.75;
+/** A scan that pauses for this long counts as ended. */
+const SCAN_IDLE_MS = 3_000;
+const MAX_SCANS = 10_000;
+
+export interface RemoteReaderOptions {
+  readonly buckets: Buckets;
+  readonly environment: Environment;
+  readonly log: Logger;
+  readonly config: () => Pick<RemoteConfig, 'cacheBytes' | 'timeoutMs' | 'downloadBytesPerSecond'>;
+}
+
+/** The part of a log that is in the bucket. */
+export interface RemoteLog {
+  readonly rows: readonly Row[];
+  /** Nothing is read ahead from here on. */
+  readonly localStartOffset: number;
+  readonly damage: RemoteDamage;
+}
+
+export interface RemoteRun extends BatchRun {
+  /** That of the segment with the batches. */
+  readonly index: SegmentIndex;
+}
+
+interface Located {
+  readonly row: Row;
+  readonly index: SegmentIndex;
+  readonly block: SegmentBlock;
+  readonly source: Source<Uint8Array>;
+  readonly body: Uint8Array;
+}
+
+/** Reads reject with a RemoteStorageError. */
+export class RemoteReader {
+  readonly #options: RemoteReaderOptions;
+  readonly #pages: DownloadCache<readonly Row[]>;
+  readonly #indexes: DownloadCache<SegmentIndex>;
+  readonly #blocks: DownloadCache<Uint8Array>;
+  readonly #rate: ByteRateLimiter;
+  /** The readers that have finished a block, by the place where they will go on. The least recent comes first. */
+  readonly #scans = new Map<string, { readonly bytes: number; readonly atMs: number }>();
+  readonly #stop = new AbortController();
+
+  constructor(options: RemoteReaderOptions) {
+    const { environment, config } = options;
+    const shared = { environment, timeoutMs: () => config().timeoutMs };
+    this.#options = options;
+    this.#pages = new DownloadCache({ ...shared, maxBytes: () => INDEX_CACHE_BYTES });
+    this.#indexes = new DownloadCache({ ...shared, maxBytes: () => INDEX_CACHE_BYTES });
+    this.#blocks = new DownloadCache({ ...shared, maxBytes: () => config().cacheBytes, free: release });
+    this.#rate = new ByteRateLimiter(() => config().downloadBytesPerSecond);
+  }
+
+  get cachedBytes(): number {
+    return this.#blocks.bytes;
+  }
+
+  /** Returns undefined if a {@link read} would now end without a wait. Otherwise the promise says when to ask again. */
+  prepare(log: RemoteLog, offset: number): Promise<void> | undefined {
+    try {
+      const found = this.#locate(log, offset);
+      return found instanceof Promise ? found : undefined;
+    } catch {
+      // The read reports it.
+      return undefined;
+    }
+  }
+
+  /** Reads up to `maxBytes` of one block, and at least one batch if the block has any from the offset on. */
+  async read(log: RemoteLog, offset: number, maxBytes: number): Promise<RemoteRun> {
+    let found = this.#locate(log, offset);
+    for (; found instanceof Promise; found = this.#locate(log, offset)) await found;
+    const { index, block, source, body } = found;
+    const { bytes, nextOffset } = sliceOfBlock({ bytes: body, nextOffset: block.nextOffset }, offset, maxBytes);
+    const run = { chunks: bytes.length > 0 ? [bytes] : [], bytes: bytes.length, nextOffset, index, release: () => release(body) };
+    retain(body);
+    const isFinished = nextOffset === block.nextOffset;
+    this.#blocks.used(source, isFinished ? 'spent' : 'expected');
+    if (isFinished) this.#readAhead(log, log.rows, nextOffset, this.#aheadBytes(found));
+    return run;
+  }
+
+  /** Returns where the first block begins that ends above `fromOffset` and has a batch with that time or a later one. */
+  async offsetForTime(log: RemoteLog, timestampMs: number, fromOffset: number, rows = log.rows): Promise<number | undefined> {
+    const matches = (range: Row | SegmentBlock) => range.nextOffset > fromOffset && range.maxTimestamp >= timestampMs;
+    for (const row of rows.filter(matches)) {
+      if (row.level > 0) {
+        const inPage = await this.offsetForTime(log, timestampMs, fromOffset, await awaited(this.#pages, this.#page(log, row)));
+        if (inPage !== undefined) return inPage;
+        continue;
+      }
+      const index = await awaited(this.#indexes, this.#index(log, row));
+      const block = index.blocks.find(matches);
+      if (block !== undefined) return baseOffsetOf({ row, index, block });
+    }
+    return undefined;
+  }
+
+  stop(): void {
+    this.#stop.abort(new RemoteStorageError('unavailable', 'This broker is stopping. Try another.'));
+    for (const cache of [this.#pages, this.#indexes, this.#blocks]) cache.close();
+  }
+
+  /** Follows the tree as far as it is cached, and starts the download of the next step. */
+  #locate(log: RemoteLog, offset: number, rows = log.rows): Located | Promise<void> {
+    const row = rows.find(({ nextOffset }) => nextOffset > offset);
+    if (row === undefined || row.baseOffset > offset)
+      throw new RemoteStorageError('unavailable', `This replica does not know yet which object holds offset ${offset}. Try again.`);
+    if (row.level > 0) {
+      const page = use(this.#pages, this.#page(log, row));
+      return page instanceof Promise ? page : this.#locate(log, offset, page);
+    }
+    const index = use(this.#indexes, this.#index(log, row));
+    if (index instanceof Promise) return index;
+    const block = must(
+      index.blocks.find(({ nextOffset }) => nextOffset > offset),
+      "a segment's blocks cover its row",
+    );
+    const source = this.#block(log, row, block);
+    const body = this.#blocks.get(source);
+    return body instanceof Promise ? body : { row, index, block, source, body };
+  }
+
+  /** Records that a reader has finished the block, and returns how far to read ahead of it. */
+  #aheadBytes(finished: Located): number {
+    const { row, block } = finished;
+    const atMs = this.#options.environment.monotonicMs();
+    const [from, to] = [row.folder.path + baseOffsetOf(finished), row.folder.path + block.nextOffset];
+    const before = this.#scans.get(from)?.bytes ?? 0;
+    this.#scans.delete(from);
+    this.#scans.delete(to);
+    this.#scans.set(to, { bytes: before + block.length, atMs });
+    forgetOldest(this.#scans, MAX_SCANS);
+    for (const [place, scan] of this.#scans) {
+      if (atMs - scan.atMs < SCAN_IDLE_MS) break;
+      this.#scans.delete(place);
+    }
+    const share = (this.#options.config().cacheBytes * AHEAD_SHARE) / this.#scans.size;
+    return Math.min(block.length + AHEAD_FACTOR * before, MAX_AHEAD_BYTES, share);
+  }
+
+  /** Returns the bytes that are left, or a negative number. The next row's index or page is fetched even then, to save a round trip. */
+  #readAhead(log: RemoteLog, rows: readonly Row[], offset: number, bytes: number): number {
+    let left = bytes;
+    for (const row of rows) {
+      if (row.nextOffset <= offset || row.baseOffset >= log.localStartOffset) continue;
+      const isLast = left < 0;
+      const page = row.level > 0 ? this.#pages.prefetch(this.#page(log, row)) : undefined;
+      const index = row.level > 0 ? undefined : this.#indexes.prefetch(this.#index(log, row));
+      if (page !== undefined) left = this.#readAhead(log, page, offset, left);
+      else if (index === undefined) left -= row.bytes;
+      for (const block of index?.blocks.filter(({ nextOffset }) => nextOffset > offset) ?? []) {
+        left -= block.length;
+        if (left >= 0) this.#blocks.prefetch(this.#block(log, row, block));
+      }
+      if (isLast) break;
+    }
+    return left;
+  }
+
+  #page(log: RemoteLog, row: Row): Source<readonly Row[]> {
+    return { id: keyOf(row), bytes: decodedBytes(row), load: async () => decodePage(await this.#download(log, row, row.lastBlock), row) };
+  }
+
+  #index(log: RemoteLog, row: Row): Source<SegmentIndex> {
+    const id = keyOf(row);
+    return { id, bytes: decodedBytes(row), load: async () => decodeSegmentIndex(await this.#download(log, row, row.lastBlock), id) };
+  }
+
+  #block(log: RemoteLog, row: Row, block: SegmentBlock): Source<Uint8Array> {
+    const load = async () => {
+      const body = await this.#download(log, row, block);
+      countReferences(body);
+      return body;
+    };
+    return { id: `${keyOf(row)} ${block.position}`, bytes: block.length + DECODED_BYTES, load };
+  }
+
+  async #download({ damage }: RemoteLog, row: Row, block: BlockReference): Promise<Uint8Array> {
+    const { buckets, environment, log } = this.#options;
+    const { signal } = this.#stop;
+    await awaitRate(this.#rate, environment, signal);
+    this.#rate.take(block.length, environment.monotonicMs());
+    try {
+      const body = await buckets.at(row.folder.origin).read(keyOf(row), block, signal);
+      damage.intact(row, block.position);
+      return body;
+    } catch (error) {
+      if (isObjectLost(error) && damage.found(row, error, block.position))
+        log.error('remote.object-lost', { key: keyOf(row), error: error.message });
+      throw error;
+    }
+  }
+}
+
+/** For values that stay valid after they have left the cache. */
+function use<T extends object>(cache: DownloadCache<T>, source: Source<T>): T | Promise<void> {
+  const value = cache.get(source);
+  cache.used(source, 'spent');
+  return value;
+}
+
+async function awaited<T extends object>(cache: DownloadCache<T>, source: Source<T>): Promise<T> {
+  let value = use(cache, source);
+  for (; value instanceof Promise; value = use(cache, source)) await value;
+  return value;
+}
+
+function decodedBytes({ lastBlock }: Row): number {
+  return DECODED_BYTES + DECODED_FACTOR * lastBlock.length;
+}
+
+function baseOffsetOf({ row, index: { blocks }, block }: Pick<Located, 'row' | 'index' | 'block'>): number {
+  return blocks[blocks.indexOf(block) - 1]?.nextOffset ?? row.baseOffset;
+}

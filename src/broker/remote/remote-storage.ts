@@ -1,0 +1,14 @@
+import type { ClusterId } from '../../base/ids.ts';
+import type { RemoteConfig } from '../config/remote.ts';
+import type { Buckets } from './bucket.ts';
+import type { DeletionHorizon } from './horizon.ts';
+import type { RemoteReader } from './reader.ts';
+
+/** What tiers, backups and restores share on a broker that has a store. */
+export interface RemoteStorage {
+  readonly clusterId: ClusterId;
+  readonly buckets: Buckets;
+  readonly reader: RemoteReader;
+  readonly horizon: DeletionHorizon;
+  readonly config: () => RemoteConfig;
+}

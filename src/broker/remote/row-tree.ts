@@ -1,0 +1,59 @@
+/** Changes and walks the tree of a manifest's rows. */
+import { must } from '../../base/assert.ts';
+import type { Row } from './manifest.ts';
+
+/** The number of rows in a page. */
+export const FAN_OUT = 32;
+
+/** Resolves with undefined if the page is lost. It then counts as one large segment. */
+export type ReadPage = (page: Row) => Promise<readonly Row[] | undefined>;
+export type WritePage = (rows: readonly Row[]) => Promise<Pick<Row, 'folder' | 'name' | 'lastBlock'>>;
+
+/** Replaces each run of {@link FAN_OUT} rows of one level with a page. The first row stays, so that retention needs no request. */
+export async function spilled(rows: readonly Row[], write: WritePage): Promise<readonly Row[]> {
+  const kept: Row[] = [];
+  for (const row of rows) {
+    kept.push(row);
+    for (let { level } = row; kept.length > FAN_OUT && kept.slice(-FAN_OUT).every((each) => each.level === level); level++) {
+      const run = kept.splice(-FAN_OUT);
+      kept.push({
+        ...(await write(run)),
+        level: level + 1,
+        baseOffset: must(run[0], 'a page has rows').baseOffset,
+        nextOffset: row.nextOffset,
+        bytes: bytesOf(run),
+        maxTimestamp: Math.max(...run.map(({ maxTimestamp }) => maxTimestamp)),
+      });
+    }
+  }
+  return kept;
+}
+
+/** Drops the segments that end at or below the offset, and opens pages until the first row is a segment. */
+export async function rowsFrom(rows: readonly Row[], offset: number, read: ReadPage): Promise<readonly Row[]> {
+  const left = rows.filter(({ nextOffset }) => nextOffset > offset);
+  const opened = left[0]?.level ? await read(left[0]) : undefined;
+  return opened === undefined ? left : rowsFrom([...opened, ...left.slice(1)], offset, read);
+}
+
+/** Drops the segments that begin at or above the offset. */
+export async function rowsBefore(rows: readonly Row[], offset: number, read: ReadPage): Promise<readonly Row[]> {
+  const left = rows.filter(({ baseOffset }) => baseOffset < offset);
+  const last = left.at(-1);
+  const opened = last?.level && last.nextOffset > offset ? await read(last) : undefined;
+  return opened === undefined ? left : rowsBefore([...left.slice(0, -1), ...opened], offset, read);
+}
+
+/** Yields the segments that end above the offset, and the lost pages, in order. */
+export async function* leavesFrom(rows: readonly Row[], offset: number, read: ReadPage): AsyncGenerator<Row> {
+  for (const row of rows) {
+    if (row.nextOffset <= offset) continue;
+    const opened = row.level > 0 ? await read(row) : undefined;
+    if (opened === undefined) yield row;
+    else yield* leavesFrom(opened, offset, read);
+  }
+}
+
+export function bytesOf(rows: readonly Row[]): number {
+  return rows.reduce((sum, { bytes }) => sum + bytes, 0);
+}

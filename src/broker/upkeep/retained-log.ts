@@ -1,0 +1,44 @@
+/** Shows retention a log's two tiers as one list of segments, with each record counted once. It makes no request to the bucket. */
+import type { PartitionLog, StoredSegment } from '../../storage/types.ts';
+import { shareBelow } from '../partition/tiered-log.ts';
+import { decodeManifest, type Row } from '../remote/manifest.ts';
+import { measuredSegments } from './topic-retention.ts';
+
+export type RetainedLog = Pick<PartitionLog, 'logStartOffset' | 'nextOffset' | 'sizeBytes' | 'segments' | 'offsetForTime'>;
+
+type Range = Pick<Row, 'baseOffset' | 'nextOffset' | 'bytes' | 'maxTimestamp'>;
+
+/** A page of the manifest counts as one segment. The leader opens it once it is the first, and the next check then sees its segments. */
+export async function retainedLogOf(log: PartitionLog): Promise<RetainedLog> {
+  const { remote, logStartOffset } = log;
+  if (remote === undefined || log.localStartOffset <= logStartOffset) return log;
+  const rows = decodeManifest(remote).rows.filter(({ nextOffset }) => nextOffset > logStartOffset);
+  const ranges = [...rows.map((row) => partFrom(row, logStartOffset)), ...(await localRangesFrom(log, remote.endOffset))];
+  return {
+    logStartOffset,
+    nextOffset: ranges.at(-1)?.nextOffset ?? logStartOffset,
+    sizeBytes: ranges.reduce((sum, { bytes }) => sum + bytes, 0),
+    segments: () => ranges.map(asSegment),
+    offsetForTime: async (timestampMs, fromOffset = logStartOffset) =>
+      ranges.find(({ nextOffset, maxTimestamp }) => nextOffset > fromOffset && maxTimestamp >= timestampMs)?.baseOffset,
+  };
+}
+
+/** The local segments from an offset on. The size of one that begins before it is an estimate. */
+export async function localRangesFrom(log: PartitionLog, offset: number): Promise<Range[]> {
+  const ranges: Range[] = [];
+  let baseOffset = log.segments()[0]?.base.offset ?? offset;
+  for await (const { nextOffset, sizeBytes: bytes, maxTimestamp } of measuredSegments(log)) {
+    if (nextOffset > offset) ranges.push(partFrom({ baseOffset, nextOffset, bytes, maxTimestamp: await maxTimestamp() }, offset));
+    baseOffset = nextOffset;
+  }
+  return ranges;
+}
+
+function partFrom(range: Range, offset: number): Range {
+  return { ...range, baseOffset: Math.max(range.baseOffset, offset), bytes: Math.round(range.bytes * (1 - shareBelow(range, offset))) };
+}
+
+function asSegment({ baseOffset, bytes, maxTimestamp }: Range): StoredSegment {
+  return { base: { index: 0, offset: baseOffset }, maxTimestamp: async () => maxTimestamp, payloadBytes: async () => bytes };
+}
