@@ -17,6 +17,7 @@ import { seededCryptography } from './cryptography.ts';
 import type { SimDisk } from './disk.ts';
 import { type DiskContent, SimMachine } from './machine.ts';
 import { SimNetwork } from './network.ts';
+import { SimStores } from './object-store.ts';
 import { diskOfProcess } from './process-disk.ts';
 import { SeededRandom } from './random.ts';
 import { VirtualEnvironment, VirtualTime } from './virtual-environment.ts';
@@ -24,6 +25,8 @@ import { VirtualEnvironment, VirtualTime } from './virtual-environment.ts';
 const PORT = 9000;
 const CLIENT_PORT = 9001;
 const STOP_DEADLINE_MS = 10_000;
+/** Added to the seed for each earlier cluster that has used the same stores, so that the clusters' ids differ. */
+const SEED_STEP = 1_000_003;
 
 export function hostOf(broker: number): string {
   return `broker-${broker}`;
@@ -55,6 +58,8 @@ export interface SimClusterOptions {
   readonly openTokenVerifier?: BrokerOptions['openTokenVerifier'];
   /** Gives the brokers findings about components. */
   readonly openFlows?: BrokerOptions['openFlows'];
+  /** The stores of an earlier cluster. This one's wall clock then starts where that one's is. Default: empty stores. */
+  readonly stores?: SimStores;
 }
 
 /** Runs several production brokers on a virtual clock, network and disks. Each seed gives one schedule. */
@@ -62,6 +67,8 @@ export class SimCluster {
   readonly time = new VirtualTime();
   readonly random: SeededRandom;
   readonly network: SimNetwork;
+  /** The buckets that `flotilla.remote.storage.url` can name, such as `s3://sim/flotilla`. */
+  readonly stores: SimStores;
   readonly machines: readonly SimMachine[];
   readonly #options: SimClusterOptions;
   /** Machines with copies of these machines' disks. */
@@ -96,7 +103,11 @@ export class SimCluster {
 
   constructor(options: SimClusterOptions) {
     this.#options = options;
-    this.random = new SeededRandom(options.seed);
+    this.stores = options.stores ?? new SimStores(options.seed);
+    const { users } = this.stores;
+    this.random = new SeededRandom(options.seed + users.length * SEED_STEP);
+    this.time.epochMs = Math.max(this.time.epochMs, ...users.map((time) => Math.ceil(time.wallMs())));
+    users.push(this.time);
     this.network = new SimNetwork(this.time, this.random.fork());
     this.machines = Array.from({ length: options.brokers }, (_, i) => {
       // The disk belongs to the machine, so its completions do not depend on one process.
@@ -170,6 +181,7 @@ export class SimCluster {
         return this.network.serve(host, environment, options);
       },
       openTokenVerifier: this.#options.openTokenVerifier,
+      remote: { openStore: async (url) => this.stores.at(url).open(environment), cipher: undefined },
       crc32,
       crc32c: nativeCrc32c,
       compression,

@@ -24,8 +24,8 @@ export class VirtualTime {
   #hash = 0x811c9dc5;
   #heap: Event[] = [];
   #fired: Event | undefined;
-  /** Milliseconds since the epoch at time 0. It is fixed at 21 September 2026, so that a seed writes the same timestamps on any day. */
-  readonly epochMs = 1_790_000_000_000;
+  /** Milliseconds since the epoch at time 0. The default is 21 September 2026, so a seed writes the same timestamps on any day. */
+  epochMs = 1_790_000_000_000;
   /** Milliseconds since the epoch. */
   wallMs: () => number = () => this.epochMs + this.nowMs;
   /** Returns the time since the last event. Set only if time also passes between events. */
