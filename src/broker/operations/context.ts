@@ -8,6 +8,7 @@ import type { Crc32c } from '../../record/types.ts';
 import type { Audit } from '../access/authorization/audit.ts';
 import type { BrokerAuthorizer } from '../access/authorization/broker-authorizer.ts';
 import type { Quotas } from '../access/quotas/quotas.ts';
+import type { BackupStatus } from '../backup/status.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
@@ -39,6 +40,8 @@ export interface BrokerContext {
   readonly remote?: RemoteStorage | undefined;
   tiers?: Pick<Tiers, 'statusOf'>;
   storeProbe?: Pick<StoreProbe, 'problem'>;
+  /** The status is defined on the active controller, while backups are on. */
+  backups?: { status(): BackupStatus | undefined };
   /** Both are set before the broker serves clients, if it has a survey. */
   findings?: { scrape(): readonly FindingItem[] | undefined };
   overtaken?: { beforeDeletion: BeforeDeletion; beforeTopicDeletion(topic: string): Promise<(topicId: string) => Promise<void>> };

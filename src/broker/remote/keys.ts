@@ -4,6 +4,7 @@
  *   CLUSTER/topics/TOPICID/PARTITION/END-GENERATION-TERM-NONCE.segment   records (segment.ts)
  *   CLUSTER/topics/TOPICID/PARTITION/END-GENERATION-TERM-NONCE.page      rows that a manifest has spilled (manifest.ts)
  *   CLUSTER/backups/TIME-NONCE.backup                                    a complete backup (../backup)
+ *   CLUSTER/packs/TIME-NONCE.pack                                        blocks that backups refer to (../backup/format.ts)
  *   CLUSTER/brokers/ID.probe                                             shows that a broker uses this store (../tiers/probe.ts)
  *
  * END is the offset after the object's last record, and TIME is when the backup began, in milliseconds since the epoch. Both have 16
@@ -15,6 +16,7 @@ import { type BrokerId, type ClusterId, randomUuid, type TopicId } from '../../b
 const DIGITS = 16;
 const LOG_OBJECT = /\/(\d{16})-(\d+)-(\d+)-[0-9a-f]{16}\.(segment|page)$/;
 const BACKUP = /\/backups\/(\d{16})-[0-9a-f]{16}\.backup$/;
+const PACK = /\/packs\/(\d{16}-[0-9a-f]{16})\.pack$/;
 
 export interface LogObject {
   readonly nextOffset: number;
@@ -68,6 +70,30 @@ export function backupKey(clusterId: ClusterId, backupId: string): string {
 export function backupTimeOf(key: string): number | undefined {
   const time = BACKUP.exec(key)?.[1];
   return time === undefined ? undefined : Number(time);
+}
+
+/** Returns undefined if the key is not that of a backup. */
+export function backupIdOf(key: string): string | undefined {
+  return BACKUP.test(key) ? key.slice(key.lastIndexOf('/') + 1, key.lastIndexOf('.')) : undefined;
+}
+
+/** The time in a backup's id or a pack's name. */
+export function timeOfId(id: string): number {
+  return Number(id.slice(0, DIGITS));
+}
+
+export function packsFolder(clusterId: ClusterId): string {
+  return `${clusterId}/packs/`;
+}
+
+/** A pack's name has the form of a backup's id. */
+export function packKey(clusterId: ClusterId, name: string): string {
+  return `${packsFolder(clusterId)}${name}.pack`;
+}
+
+/** Returns undefined if the key is not that of a pack. */
+export function packNameOf(key: string): string | undefined {
+  return PACK.exec(key)?.[1];
 }
 
 export function probesFolder(clusterId: ClusterId): string {

@@ -1,0 +1,29 @@
+/** What the active controller knows about the cluster's backups. Times are in milliseconds since the epoch. */
+export interface BackupStatus {
+  /** Since when this controller has been making backups. */
+  readonly onSinceMs: number;
+  /** Undefined if the cluster has no backup, or this controller has not read it yet. */
+  readonly newest: BackupSummary | undefined;
+  /** Why the last backup or expiry failed, or why none can begin. Undefined once it has succeeded. */
+  readonly failure: string | undefined;
+}
+
+export interface BackupSummary {
+  readonly id: string;
+  /** The backup has everything from before this time, except in its stale partitions. */
+  readonly timeMs: number;
+  /** The least `sinceMs` of the stale partitions. Undefined if there is none. */
+  readonly oldestStaleMs: number | undefined;
+  readonly stale: readonly StaleSummary[];
+}
+
+export interface StaleSummary {
+  readonly topic: string;
+  readonly partition: number;
+  /** When it was last captured. If it is absent, the time of the first backup that lacked it. */
+  readonly sinceMs: number;
+  /** Whether the backup has nothing of it. */
+  readonly isAbsent: boolean;
+  /** A sentence. */
+  readonly reason: string;
+}
