@@ -1,4 +1,5 @@
 /** Java's character sets. As in Java, bytes that mean nothing are read as U+FFFD, and a character that a set lacks is written as `?`. */
+import { viewOf } from '../base/bytes.ts';
 
 export interface Charset {
   decode(bytes: Uint8Array): string;
@@ -39,7 +40,7 @@ function utf32(order?: 'be' | 'le'): Charset {
   return {
     decode(bytes) {
       const isLittle = order === undefined ? hasLittleMark(bytes) : order === 'le';
-      const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+      const view = viewOf(bytes);
       let text = '';
       for (let at = 0; at + 4 <= bytes.length; at += 4) {
         const point = view.getUint32(at, isLittle);

@@ -1,5 +1,5 @@
 /** The structure of an lz4 frame (https://github.com/lz4/lz4/blob/dev/doc/lz4_Frame_format.md). Its numbers are little-endian. */
-import { copyOf } from '../base/bytes.ts';
+import { copyOf, viewOf } from '../base/bytes.ts';
 import { xxHash32 } from './xxhash32.ts';
 
 const MAGIC = 0x184d2204;
@@ -27,7 +27,7 @@ export interface Lz4Frame {
 
 /** Lists the blocks of the frame that the bytes start with. Returns undefined if there is no whole frame. */
 export function lz4Blocks(bytes: Uint8Array): Lz4Frame | undefined {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   if (bytes.length < DESCRIPTOR_AT + 2 || view.getUint32(0, true) !== MAGIC) return undefined;
   const flags = view.getUint8(DESCRIPTOR_AT);
   const blockBytes = BLOCK_BYTES[(view.getUint8(DESCRIPTOR_AT + 1) >> 4) & 7] ?? 0;
@@ -64,7 +64,7 @@ export function hasUsualDescriptor(frame: Uint8Array): boolean {
 
 /** Whether the size and the checksums that the frame states, if any, are those of its blocks and of `plain`, its content. */
 export function matchesContent(bytes: Uint8Array, { blocks, end }: Lz4Frame, plain: Uint8Array): boolean {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   const flags = view.getUint8(DESCRIPTOR_AT);
   const isIntact = ({ at, length }: Lz4Block) => view.getUint32(at + length, true) === xxHash32(bytes.subarray(at, at + length));
   if (flags & Flag.contentSize && view.getBigUint64(DESCRIPTOR_AT + 2, true) !== BigInt(plain.length)) return false;

@@ -1,4 +1,5 @@
 /** The subject of a certificate as Java's `X500Principal.getName()` writes it (RFC 2253), so that Kafka's ACLs and mapping rules fit. */
+import { viewOf } from '../base/bytes.ts';
 import { childAt, childrenOf, type DerElement, oidOf, readDer } from '../base/der.ts';
 
 const KEYWORDS: Readonly<Record<string, string>> = {
@@ -57,7 +58,7 @@ function fromUtf8(bytes: Uint8Array): string | undefined {
 /** Big-endian. Returns undefined if there is an odd byte or a lone surrogate. */
 function fromUtf16(bytes: Uint8Array): string | undefined {
   if (bytes.length % 2 !== 0) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   const text = Array.from({ length: bytes.length / 2 }, (_, at) => String.fromCharCode(view.getUint16(2 * at))).join('');
   return /\p{Surrogate}/u.test(text) ? undefined : text;
 }

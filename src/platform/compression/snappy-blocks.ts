@@ -2,6 +2,7 @@
  * The structure of snappy in a batch. Kafka's clients write xerial's framing: 82 'SNAPPY' 00, u32 version, u32 lowest compatible version,
  * then blocks of u32 length and raw snappy, all big-endian. Some clients write one block of raw snappy without the framing.
  */
+import { viewOf } from '../../base/bytes.ts';
 import { damaged } from './codecs.ts';
 
 export const XERIAL_MAGIC = Uint8Array.of(0x82, 0x53, 0x4e, 0x41, 0x50, 0x50, 0x59, 0x00);
@@ -13,7 +14,7 @@ export const XERIAL_HEADER_BYTES = 16;
  */
 export function snappyBlocks(bytes: Uint8Array, maxBytes: number): { readonly blocks: readonly Uint8Array[]; readonly size: number } {
   if (!isXerial(bytes)) return { blocks: [bytes], size: rawSize(bytes) };
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   const blocks: Uint8Array[] = [];
   let size = 0;
   for (let at = XERIAL_HEADER_BYTES; at < bytes.length && size <= maxBytes; ) {

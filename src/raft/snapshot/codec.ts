@@ -22,6 +22,7 @@
  *
  * The bytes of a decoded chunk are a view into the frame.
  */
+import { viewOf } from '../../base/bytes.ts';
 import { must } from '../../base/assert.ts';
 import { fromWords, writeInt64 } from '../../base/big-endian.ts';
 import { FlotillaError } from '../../base/errors.ts';
@@ -98,7 +99,7 @@ export function encodeSnapshotMessage(message: SnapshotMessage): Uint8Array[] {
 
 /** @throws INVALID_REQUEST if the frame is malformed. */
 export function decodeSnapshotMessage(frame: Uint8Array): SnapshotMessage {
-  const view = new DataView(frame.buffer, frame.byteOffset, frame.length);
+  const view = viewOf(frame);
   if (frame.length < SNAPSHOT_HEADER_BYTES || view.getUint8(0) !== MAGIC || view.getUint8(1) !== VERSION) throw malformed('bad header');
   const type = TYPES[view.getUint8(2) - 1];
   const flag = view.getUint8(3) === 1;

@@ -1,5 +1,5 @@
 /** PRINT. It shows any record as text: with its schema from the registry, or as it is. */
-import { hex } from '../../base/bytes.ts';
+import { hex, viewOf } from '../../base/bytes.ts';
 import { BoundedCache } from '../../base/cache.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import type { SourceRecord } from '../../streams/topology/node.ts';
@@ -105,7 +105,7 @@ class Printer {
     } catch {
       // It is no text, or only looks as if it had a schema.
     }
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    const view = viewOf(bytes);
     return bytes.length === 4 ? String(view.getInt32(0)) : bytes.length === 8 ? String(view.getBigInt64(0)) : `0x${hex(bytes)}`;
   }
 }

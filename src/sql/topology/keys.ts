@@ -1,5 +1,6 @@
 /** Converts between a record's key and the bytes in a topic. */
 
+import { viewOf } from '../../base/bytes.ts';
 import { calendarBoundsOf } from '../../streams/operators/window-bounds.ts';
 import { binaryOf, bytesOf, utf8Of } from '../../streams/state/binary.ts';
 import type { KeyFormat, Windowed } from '../../streams/state/keys.ts';
@@ -86,7 +87,7 @@ export function splitWindow(bytes: Uint8Array, window: KeyWindow): Windowed<Uint
   const { kind, calendar } = window;
   const length = bytes.length - (kind === 'SESSION' ? 2 : 1) * TIME_BYTES;
   if (length < 0) throw new RowError('The key is too short to hold a window.');
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   const start = Number(view.getBigInt64(bytes.length - TIME_BYTES));
   if (calendar !== undefined && !(start >= 0 && Number.isSafeInteger(start) && calendarBoundsOf(calendar).lastStart(start) === start))
     throw new RowError('No declared window starts at the time in the key. Check WINDOW_SIZE and WINDOW_TIME_ZONE.');

@@ -14,6 +14,7 @@
  *   24  u64  replicaId
  *   32  u32  crc32 of bytes 0 … 31
  */
+import { viewOf } from '../../base/bytes.ts';
 import type { Disk } from '../../base/environment.ts';
 import { type GroupKey, type ReplicaId, readGroupKey, writeGroupKey } from '../../base/ids.ts';
 import { publishFile, readFile } from '../disk/files.ts';
@@ -54,7 +55,7 @@ export function encodeOwnerList(owners: Owners, crc32: Crc32): Uint8Array {
 
 /** @throws DATA_DIRECTORY if a newer release wrote the file. Every version has the same header. */
 export function decodeOwnerList(bytes: Uint8Array, crc32: Crc32): Omit<StoredOwnerList, 'name'> {
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   const isIntact = (from: number, to: number) => to <= bytes.length && view.getUint32(to - 4) === crc32(bytes.subarray(from, to - 4));
   const damagedAt: number[] = [];
   if (!isIntact(0, HEADER_BYTES) || view.getUint32(0) !== MAGIC) damagedAt.push(0);

@@ -8,6 +8,7 @@
  *    8  u64  replicaId
  *   16  u32  crc32 of bytes 0 … 15
  */
+import { viewOf } from '../../base/bytes.ts';
 import type { Disk, DiskFile } from '../../base/environment.ts';
 import type { ReplicaId } from '../../base/ids.ts';
 import { publishFile } from '../disk/files.ts';
@@ -37,7 +38,7 @@ export function encodeReplicaFile(replicaId: ReplicaId, crc32: Crc32): Uint8Arra
  */
 export function decodeReplicaFile(bytes: Uint8Array, crc32: Crc32): ReplicaId | undefined {
   if (bytes.length < REPLICA_FILE_BYTES) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   const end = bytes.length - 4;
   if (view.getUint32(0) !== MAGIC || view.getUint32(end) !== crc32(bytes.subarray(0, end))) return undefined;
   const version = view.getUint16(4);

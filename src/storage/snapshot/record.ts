@@ -25,7 +25,7 @@
  */
 import { must } from '../../base/assert.ts';
 import { fromBase64, toBase64 } from '../../base/base64.ts';
-import { concat, hex } from '../../base/bytes.ts';
+import { concat, hex, viewOf } from '../../base/bytes.ts';
 import { countReferences, release } from '../../base/counted-buffers.ts';
 import type { Disk } from '../../base/environment.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
@@ -113,7 +113,7 @@ export function releaseState({ state }: Pick<SegmentSnapshot, 'state'>): void {
  */
 export function decodeSnapshot(bytes: Uint8Array, crc32: Crc32): SegmentSnapshot | undefined {
   if (bytes.length < HEADER_BYTES) return undefined;
-  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const view = viewOf(bytes);
   const version = view.getUint16(4);
   if (view.getUint32(0) !== MAGIC || version < 1 || view.getUint32(8) !== checksumOf(bytes, version, crc32)) return undefined;
   if (version > VERSION) throw newerFormat('A snapshot', version, VERSION);

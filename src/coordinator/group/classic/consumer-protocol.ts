@@ -2,6 +2,7 @@
  * The payloads of `consumer` members in Kafka's classic protocol (ConsumerProtocolSubscription and ConsumerProtocolAssignment, versions 0
  * to 3). Later versions only append fields.
  */
+import { viewOf } from '../../../base/bytes.ts';
 
 export interface ConsumerAssignment {
   readonly topic: string;
@@ -94,7 +95,7 @@ class Reader {
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    this.#view = viewOf(bytes);
   }
 
   get isOver(): boolean {

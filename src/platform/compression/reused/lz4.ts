@@ -1,4 +1,5 @@
 /** Decodes an lz4 frame of independent blocks (https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md). */
+import { viewOf } from '../../../base/bytes.ts';
 import { hasUsualDescriptor, lz4Blocks, matchesContent } from '../../../record/lz4-frame.ts';
 import { DECLINED, type Decoder } from './decoder.ts';
 
@@ -11,7 +12,7 @@ const WORD_BYTES = 8;
 export const decodeLz4: Decoder = (bytes, output, limit) => {
   const frame = lz4Blocks(bytes);
   if (frame === undefined || !hasUsualDescriptor(bytes)) return DECLINED;
-  const input = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const input = viewOf(bytes);
   let size = 0;
   for (const { at, length, isCompressed } of frame.blocks) {
     const start = size;
