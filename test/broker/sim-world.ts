@@ -40,7 +40,9 @@ export class SimWorld implements AsyncDisposable {
   }
 
   static async start(
-    options: Partial<Pick<SimClusterOptions, 'seed' | 'brokers' | 'settings' | 'settingsOf' | 'racks' | 'log' | 'makeCore' | 'stores'>> = {},
+    options: Partial<
+      Pick<SimClusterOptions, 'seed' | 'brokers' | 'settings' | 'settingsOf' | 'racks' | 'log' | 'makeCore' | 'stores'>
+    > = {},
   ) {
     const settings = { 'flotilla.wal.file.bytes': '16MiB', ...options.settings };
     const cluster = new SimCluster({ seed: 11, brokers: 3, ...options, settings });

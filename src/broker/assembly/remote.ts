@@ -11,7 +11,10 @@ import type { TrustedClock } from '../time/trusted-clock.ts';
 import type { AssemblyContext } from './context.ts';
 
 /** Returns undefined if no store is configured. */
-export function assembleRemoteStorage({ options, cluster, dynamic, parts }: AssemblyContext, clock: TrustedClock): RemoteStorage | undefined {
+export function assembleRemoteStorage(
+  { options, cluster, dynamic, parts }: AssemblyContext,
+  clock: TrustedClock,
+): RemoteStorage | undefined {
   const { environment, crc32, log } = options;
   const { clusterId } = cluster;
   const { url } = options.config.remote;

@@ -1,7 +1,7 @@
 /** As in Kafka, min.insync.replicas never requires more replicas than a partition has. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { Replica } from '../../raft/types.ts';
 import type { PartitionImage } from '../../metadata/image.ts';
+import type { Replica } from '../../raft/types.ts';
 import type { TopicConfig } from '../config/config.ts';
 
 /** Returns the topic's settings as they apply to one partition. */

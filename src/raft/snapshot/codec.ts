@@ -22,9 +22,10 @@
  *
  * The bytes of a decoded chunk are a view into the frame.
  */
-import { viewOf } from '../../base/bytes.ts';
+
 import { must } from '../../base/assert.ts';
 import { fromWords, writeInt64 } from '../../base/big-endian.ts';
+import { viewOf } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type GroupKey, type ReplicaId, readGroupKey, writeGroupKey } from '../../base/ids.ts';
 import type { SnapshotFile } from '../../storage/types.ts';

@@ -1,12 +1,6 @@
 /** Simulated buckets. They outlive machines and clusters, and each request runs on the virtual time of its sender. */
 import { type Abortable, onAbort } from '../../base/abort.ts';
-import {
-  type ListPage,
-  type ListPosition,
-  type ObjectStore,
-  RemoteStorageError,
-  type StoredObject,
-} from '../../base/object-store.ts';
+import { type ListPage, type ListPosition, type ObjectStore, RemoteStorageError, type StoredObject } from '../../base/object-store.ts';
 import { SeededRandom } from './random.ts';
 import type { VirtualEnvironment, VirtualTime } from './virtual-environment.ts';
 

@@ -122,9 +122,9 @@ describe('a stream’s allowance for old data', () => {
 
 describe('a reader', () => {
   it('has its lag in bytes estimated from its lag in offsets', () => {
-    const log = { logStartOffset: 100, nextOffset: 300, sizeBytes: 1000 };
+    const log = { localStartOffset: 100, nextOffset: 300, sizeBytes: 1000 };
     expect([100, 200, 300].map((offset) => bytesBehind(log, offset))).toEqual([1000, 500, 0]);
-    expect(bytesBehind({ logStartOffset: 7, nextOffset: 7, sizeBytes: 0 }, 7)).toBe(0);
+    expect(bytesBehind({ localStartOffset: 7, nextOffset: 7, sizeBytes: 0 }, 7)).toBe(0);
   });
 });
 

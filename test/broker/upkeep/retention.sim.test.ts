@@ -3,8 +3,8 @@ import { type LogFields, type Logger, silentLogger } from '../../../src/base/env
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { CLOCK_PAUSE_MS, TrustedClock } from '../../../src/broker/time/trusted-clock.ts';
+import type { RetainedLog } from '../../../src/broker/upkeep/retained-log.ts';
 import {
-  type RetainedLog,
   Retention,
   type RetentionBounds,
   type RetentionOptions,

@@ -115,6 +115,9 @@ class FakeWal implements WriteAheadLog {
 }
 
 export class FakePartitionLog implements PartitionLog {
+  readonly remote = undefined;
+  readonly localStartOffset = 0;
+  readonly appendedBytes = 0;
   readonly #disk: DurableGroup;
   readonly entries: Entry[];
   readonly recovered: number;
