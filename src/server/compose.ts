@@ -1,6 +1,7 @@
 /** Assembles the production broker, with the real clock, disk, state store and ports behind the broker's interfaces. */
 
 import { hostname } from 'node:os';
+import type { RemotePlatform } from '../base/object-store.ts';
 import { intoLog } from '../broker/access/authorization/audit.ts';
 import { type Broker, startBroker } from '../broker/broker.ts';
 import { listenersForBrokers } from '../broker/config/broker-listeners.ts';
@@ -56,6 +57,7 @@ export async function composeBroker(
     environment: nodeEnvironment,
     disk: new NodeDisk(limit),
     openStateStore: async (path) => (await import('../platform/state-store.ts')).openLevelStore(path),
+    remote: await remoteOf(config),
     ...brokerDials((listener) => tls?.calling(listener), log),
     createTransport: (options) => new RpcPeerTransport(options),
     serve: ({ listeners, service, logins, quotas, operations }) => {
@@ -106,6 +108,10 @@ export async function composeBroker(
   });
   probes.watch(broker);
   return broker;
+}
+
+async function remoteOf({ remote, store }: BrokerConfig): Promise<RemotePlatform | undefined> {
+  return remote.url === undefined ? undefined : (await import('../platform/object-store/remote-platform.ts')).remotePlatform(store);
 }
 
 /** Returns the listeners for brokers if clients have another one. Clients must not be able to use up the connections that Raft needs. */

@@ -29,6 +29,7 @@ import { SimDisk } from '../../src/testing/world/disk.ts';
 import { securityRecords, securityText } from '../metadata/security-examples.ts';
 import { compression, text } from '../record/fixtures.ts';
 import { batchPayload, checksums, seeded, TestEnvironment } from '../storage/fixture.ts';
+import { encryptedBodyFormat } from './encrypted-body.ts';
 import {
   batch,
   beats,
@@ -183,6 +184,7 @@ async function readDirectoryFile(bytes: Uint8Array): Promise<unknown> {
 export const formats: readonly Format[] = [
   ...transactionFormats,
   ...offsetsLogFormats,
+  encryptedBodyFormat,
   ...workersFormats,
   ...teamsFormats,
   ...featureLevelFormats,

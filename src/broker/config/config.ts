@@ -33,6 +33,7 @@ import { defaultTiering, type RemoteConfig, remoteConfig, type TieringConfig, to
 import { type SecurityConfig, type SecurityValues, securityConfig } from './security.ts';
 import { listenerSetting } from './security-keys.ts';
 import { type ConfigLayer, type ConfigSources, type EffectiveSetting, environmentName, readSettings, rowOf } from './sources.ts';
+import { type StoreConfig, storeConfig } from './store.ts';
 import { type TopicKey, topicKeys } from './topic-keys.ts';
 import { type TransactionConfig, transactionConfig } from './transactions.ts';
 import { type ConfigKey, type ConfigValue, parseConfigValue } from './value.ts';
@@ -129,6 +130,7 @@ export interface BrokerConfig {
   readonly queues: QueueConfig;
   readonly http: HttpConfig;
   readonly remote: RemoteConfig;
+  readonly store: StoreConfig;
   readonly transactions: TransactionConfig;
   readonly security: SecurityConfig;
   /** See protected-topics.ts. */
@@ -375,6 +377,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       queues: queueConfig(number, text('errors.deadletterqueue.topic.name.prefix') ?? ''),
       http: httpConfig(values),
       remote: remoteConfig(values),
+      store: storeConfig(text),
       unprotectedTopics: list('flotilla.unprotected.topics'),
       transactions: transactionConfig(number),
       topicDefaults: topicDefaults(values),

@@ -13,6 +13,7 @@ import { queueKeys } from './queues.ts';
 import { remoteKeys } from './remote.ts';
 import { securityKeys } from './security-keys.ts';
 import { storageKeys } from './storage-keys.ts';
+import { storeKeys } from './store.ts';
 import { transactionKeys } from './transactions.ts';
 import type { ConfigKey } from './value.ts';
 
@@ -547,6 +548,7 @@ export const brokerKeys = [
   },
   ...storageKeys,
   ...remoteKeys,
+  ...storeKeys,
   ...connectionKeys,
   ...httpKeys,
   ...groupKeys,

@@ -1,4 +1,5 @@
 /** The settings for tiered storage and backups: part of the table in keys.ts. */
+import { parseStoreUrl } from '../../base/store-url.ts';
 import type { ConfigKey, ConfigValue } from './value.ts';
 
 const INT32_MAX = 2_147_483_647;
@@ -233,9 +234,15 @@ interface RemoteValues {
   readonly list: (key: RemoteKey) => readonly string[];
 }
 
+/** Returns the URL in its normal form. Throws INVALID_CONFIG. */
+export function storeUrlOf(text: RemoteValues['text']): string | undefined {
+  const given = text('flotilla.remote.storage.url');
+  return given === undefined ? undefined : parseStoreUrl(given, 'flotilla.remote.storage.url').url;
+}
+
 export function remoteConfig({ number, text, list }: RemoteValues): RemoteConfig {
   return {
-    url: text('flotilla.remote.storage.url')?.replace(/\/$/, ''),
+    url: storeUrlOf(text),
     timeoutMs: number('flotilla.remote.storage.timeout.ms'),
     adoptedClusters: list('flotilla.remote.storage.adopted.clusters'),
     segmentBytes: number('flotilla.remote.segment.bytes'),

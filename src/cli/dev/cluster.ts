@@ -7,7 +7,9 @@ import { join, resolve } from 'node:path';
 import type { DiskLock } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { BrokerId, ClusterId, ReplicaId } from '../../base/ids.ts';
+import { parseStoreUrl } from '../../base/store-url.ts';
 import { loadConfig, refuseZeroRetention } from '../../broker/config/config.ts';
+import { rowOf } from '../../broker/config/sources.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
@@ -39,6 +41,8 @@ export interface DevClusterOptions {
 
 /** Longer than shutdown.timeout.ms, so that a broker can exit by itself. */
 const STOP_TIMEOUT_MS = 12_000;
+/** The folder that is the store, unless --set or the environment names another. */
+const STORE = 'store';
 
 export class DevCluster implements AsyncDisposable {
   readonly brokers: readonly BrokerProcess[];
@@ -170,11 +174,12 @@ async function prepare(
       locks.push(await disk.lock(join(directory, `broker-${id}`)));
     }
     await format(disk, directory, ids);
+    await disk.makeDirectory(join(directory, STORE));
     security ??= await secured();
     const configs = ids.map((id) => ({
       path: configFile(directory, id),
       text: configText(directory, id, addresses, set, security),
-      isSecret: security !== undefined,
+      isSecret: security !== undefined || set.some((assignment) => rowOf(assignment.split('=')[0] ?? '')?.isSecret),
     }));
     await replaceFiles(directory, configs);
     return security?.login;
@@ -227,6 +232,7 @@ function ownSettings(directory: string, id: number, addresses: readonly string[]
     ['listeners', `${security === undefined ? 'PLAINTEXT' : 'SASL_SSL'}://${addresses[id - 1]}`],
     ['controller.quorum.voters', addresses.map((address, at) => `${at + 1}@${address}`).join(',')],
     ['log.dirs', join(directory, `broker-${id}`)],
+    ['flotilla.remote.storage.url', parseStoreUrl(join(directory, STORE)).url],
     ['num.partitions', '3'],
     ['default.replication.factor', String(Math.min(3, addresses.length))],
     ...(security?.settingsOf(id) ?? []),

@@ -1,0 +1,20 @@
+/** How a process reaches stores, and encrypts for them. `broker/config/store.ts` reads this, and `platform/object-store` uses it. */
+import type { Secret } from './secret.ts';
+
+/** Each field is one of the settings `flotilla.remote.storage.*`. */
+export interface StoreSettings {
+  /** An HTTP or HTTPS URL without a slash at its end. Default: Amazon's or Microsoft's server. */
+  readonly endpoint?: string | undefined;
+  readonly region?: string | undefined;
+  /** Whether the bucket's name goes into the path, and not into the host's name. */
+  readonly isPathStyle?: boolean | undefined;
+  readonly accessKeyId?: string | undefined;
+  /** S3's secret access key, or Azure's account key. */
+  readonly secretKey?: Secret | undefined;
+  /** S3's session token, or Azure's shared access signature. */
+  readonly token?: Secret | undefined;
+  /** The path of a PEM file. */
+  readonly caLocation?: string | undefined;
+  /** Each is 64 hex digits. The first one encrypts. */
+  readonly encryptionKeys?: readonly Secret[] | undefined;
+}

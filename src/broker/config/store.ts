@@ -1,0 +1,102 @@
+/** The settings for the store's server, login and encryption: part of the table in keys.ts. */
+import { fromBase64 } from '../../base/base64.ts';
+import { hex } from '../../base/bytes.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { Secret } from '../../base/secret.ts';
+import type { StoreSettings } from '../../base/store-settings.ts';
+import type { ConfigKey } from './value.ts';
+
+const plain = { type: 'string', default: undefined, dynamic: false } as const;
+const secret = { ...plain, isSecret: true } as const;
+
+export const storeKeys = [
+  {
+    key: 'flotilla.remote.storage.endpoint',
+    ...plain,
+    doc: "The store's server, such as https://storage.googleapis.com. If not set, it is Amazon's or Microsoft's.",
+  },
+  {
+    key: 'flotilla.remote.storage.region',
+    ...plain,
+    doc: "The region of an S3 bucket. If not set, the broker tries AWS_REGION or us-east-1, and follows the server's answer.",
+  },
+  {
+    key: 'flotilla.remote.storage.path.style',
+    type: 'enum',
+    default: 'auto',
+    values: ['auto', 'true', 'false'],
+    dynamic: false,
+    doc: "Whether S3's requests name the bucket in the path, and not in the host. With auto they do if an endpoint is set, or the name does not fit a host.",
+  },
+  {
+    key: 'flotilla.remote.storage.access.key.id',
+    ...plain,
+    doc: "The id of S3's access key. Without a key or a token, the broker uses its machine's cloud identity.",
+  },
+  { key: 'flotilla.remote.storage.secret.key', ...secret, doc: "S3's secret access key, or the key of an Azure storage account." },
+  { key: 'flotilla.remote.storage.token', ...secret, doc: "S3's session token, or Azure's shared access signature (SAS)." },
+  {
+    key: 'flotilla.remote.storage.ca.location',
+    ...plain,
+    doc: "A PEM file with the authorities of the store's certificate. If not set, the public authorities are trusted.",
+  },
+  {
+    key: 'flotilla.remote.storage.encryption.keys',
+    ...secret,
+    doc: 'Comma-separated keys, each from `openssl rand -base64 32`. The first encrypts all that goes to the store, and the others only decrypt. Nothing can be read without its key.',
+  },
+] as const satisfies readonly ConfigKey[];
+
+type StoreKey = (typeof storeKeys)[number]['key'];
+
+export interface StoreConfig extends StoreSettings {
+  /** Whether new objects are encrypted. */
+  readonly isEncrypted: boolean;
+}
+
+const KEY_BYTES = 32;
+
+/** Throws INVALID_CONFIG. */
+export function storeConfig(text: (key: StoreKey) => string | undefined): StoreConfig {
+  const hidden = (key: StoreKey) => {
+    const value = text(key);
+    return value === undefined ? undefined : new Secret(value);
+  };
+  const [endpoint, region] = [text('flotilla.remote.storage.endpoint'), text('flotilla.remote.storage.region')];
+  if (endpoint !== undefined && !/^https?:\/\/(?:[\w.-]+|\[[\da-f:]+\])(?::\d{1,5})?(?:\/[\w./-]*)?$/i.test(endpoint))
+    refuse('flotilla.remote.storage.endpoint is not valid. Write https://HOST or http://HOST:PORT, without a login or parameters.');
+  if (region !== undefined && !/^[\w-]+$/.test(region))
+    refuse(`flotilla.remote.storage.region=${region} is not valid. Set it to a region's code, such as eu-west-1.`);
+  const [accessKeyId, secretKey] = [text('flotilla.remote.storage.access.key.id'), hidden('flotilla.remote.storage.secret.key')];
+  if (accessKeyId !== undefined && secretKey === undefined)
+    refuse('flotilla.remote.storage.access.key.id is set without its secret. Set flotilla.remote.storage.secret.key too.');
+  const pathStyle = text('flotilla.remote.storage.path.style');
+  const encryptionKeys = text('flotilla.remote.storage.encryption.keys')?.split(',').map(encryptionKey) ?? [];
+  return {
+    endpoint: endpoint?.replace(/\/+$/, ''),
+    region,
+    isPathStyle: pathStyle === 'auto' ? undefined : pathStyle === 'true',
+    accessKeyId,
+    secretKey,
+    token: hidden('flotilla.remote.storage.token'),
+    caLocation: text('flotilla.remote.storage.ca.location'),
+    encryptionKeys,
+    isEncrypted: encryptionKeys.length > 0,
+  };
+}
+
+/** A key is not stretched, so whoever has an object could guess a password. A random key fails these checks less than once in 10^13. */
+function encryptionKey(given: string, at: number): Secret {
+  const text = given.trim();
+  const isHex = /^(?:[\da-f]{2})+$/i.test(text);
+  const bytes = isHex ? Uint8Array.from(text.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16)) : fromBase64(text);
+  const [name, advice] = [`Key ${at + 1} of flotilla.remote.storage.encryption.keys`, 'Make one with `openssl rand -base64 32`.'];
+  if (bytes?.length !== KEY_BYTES) refuse(`${name} is not ${KEY_BYTES} bytes in base64 or hex. ${advice}`);
+  const isText = bytes.every((byte) => byte >= 0x20 && byte < 0x7f);
+  if (isText || new Set(bytes).size < KEY_BYTES / 2) refuse(`${name} is not random, so it can be guessed. ${advice}`);
+  return new Secret(hex(bytes));
+}
+
+function refuse(message: string): never {
+  throw new FlotillaError('INVALID_CONFIG', message);
+}

@@ -1,0 +1,51 @@
+/** Tells a store's folder from what is left of it when its file system is not mounted. */
+import { readdir, readFile, realpath } from 'node:fs/promises';
+import { RemoteStorageError } from '../../base/object-store.ts';
+
+/** The folder for unfinished objects. The first upload creates it, so it also marks a store that is in use. */
+export const UPLOADS = '.uploads';
+
+/** The files that list what should be mounted, and what is. */
+export type MountTables = readonly [wanted: string, mounted: string];
+
+export class FolderRoot {
+  readonly #path: string;
+  readonly #tables: MountTables;
+  #wasMarked = false;
+
+  constructor(path: string, tables: MountTables = ['/etc/fstab', '/proc/self/mounts']) {
+    this.#path = path;
+    this.#tables = tables;
+  }
+
+  /** Rejects unless the folder is there. Call it before a missing file is believed. */
+  async check(): Promise<void> {
+    const wasMarked = this.#wasMarked;
+    const names = await readdir(this.#path).catch(unlessAbsent);
+    if (names === undefined) throw this.#refusal('does not exist. Mount its file system, or create the folder if the store is new.');
+    if (names.includes(UPLOADS)) {
+      this.#wasMarked = true;
+      return;
+    }
+    if (wasMarked) throw this.#refusal(`was unmounted or emptied, since ${UPLOADS} is gone from it. Mount it again.`);
+    const path = `${await realpath(this.#path)}/`;
+    const [wanted, mounted] = [await mountPoints(this.#tables[0]), await mountPoints(this.#tables[1])];
+    const absent = wanted.find((point) => path.startsWith(`${point}/`) && mounted.length > 0 && !mounted.includes(point));
+    if (absent !== undefined) throw this.#refusal(`is not mounted, though ${this.#tables[0]} lists it. Run \`mount ${absent}\`.`);
+  }
+
+  #refusal(cause: string): RemoteStorageError {
+    return new RemoteStorageError('refused', `The store's folder ${this.#path} ${cause}`);
+  }
+}
+
+/** Not every system has the tables. */
+async function mountPoints(table: string): Promise<string[]> {
+  const text = await readFile(table, 'utf8').catch(() => '');
+  return Array.from(text.matchAll(/^[ \t]*[^#\s]\S*[ \t]+(\/\S+?)\/?[ \t]/gm), ([, point = '']) => point.replaceAll('\\040', ' '));
+}
+
+export function unlessAbsent(error: NodeJS.ErrnoException): undefined {
+  if (error.code === 'ENOENT') return undefined;
+  throw error;
+}
