@@ -106,9 +106,10 @@ function brokerTable(): string {
 function kafkaTable(): string {
   return table(
     ['Kafka setting', 'in Flotilla'],
-    kafkaSettings.map(({ names, explanation, refusedUnless }) => {
+    kafkaSettings.map(({ names, explanation, refusedUnless, replacedBy }) => {
       const values = (refusedUnless ?? []).map((value) => `\`${value}\``).join(', ');
-      const refused = values === '' ? '**Refused:** ' : `**Refused unless it is ${values}:** `;
+      const otherwise = replacedBy === undefined ? '' : `, or \`${replacedBy}\` is set`;
+      const refused = values === '' ? '**Refused:** ' : `**Refused unless it is ${values}${otherwise}:** `;
       return [names.map((name) => `\`${name}\``).join(', '), `${refusedUnless === undefined ? '' : refused}${explanation}`];
     }),
   );

@@ -5,9 +5,10 @@ import { QuorumController } from '../../controller/controller.ts';
 import { controllerService } from '../../controller/controller-service.ts';
 import { type ControllerRouter, routeController } from '../../controller/remote-controller.ts';
 import { validateTopicConfig, withoutUnknown } from '../config/config.ts';
-import { validateDynamicConfig } from '../config/dynamic-config.ts';
+import { topicSettings, validateDynamicConfig } from '../config/dynamic-config.ts';
 import { SCHEMA_VALIDATION } from '../config/http.ts';
 import { checkValuesLevel } from '../config/parity-values.ts';
+import { checkTiering } from '../config/tiering-rules.ts';
 import { allAddresses, controllerAddresses, controllerHint } from '../membership/controllers.ts';
 import { MetadataQuorum } from '../membership/metadata-quorum.ts';
 import { transferLeadershipOf } from '../operations/cluster/transfer-leadership.ts';
@@ -88,8 +89,10 @@ function openController(assemblyContext: AssemblyContext, cluster: ClusterContex
     cluster: assemblyContext.cluster,
     checksum: (payload) => crc32(payload),
     validateTopicConfig: (configs, before) => {
-      validateTopicConfig(withoutUnknown(configs, before), broker.config.topicDefaults);
+      const { topicDefaults, remote } = broker.config;
+      const after = { own: configs, config: validateTopicConfig(withoutUnknown(configs, before), topicDefaults) };
       checkValuesLevel(metadata.image.featureLevel, configs);
+      checkTiering(after, before && topicSettings(before, topicDefaults), remote.url !== undefined);
       const validation = configs.get(SCHEMA_VALIDATION);
       // A leader that runs an older release would accept every record.
       if (validation !== undefined && validation !== before?.get(SCHEMA_VALIDATION)) checkSchemasLevel(metadata.image, SCHEMA_VALIDATION);

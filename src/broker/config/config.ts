@@ -34,6 +34,7 @@ import { type SecurityConfig, type SecurityValues, securityConfig } from './secu
 import { listenerSetting } from './security-keys.ts';
 import { type ConfigLayer, type ConfigSources, type EffectiveSetting, environmentName, readSettings, rowOf } from './sources.ts';
 import { type StoreConfig, storeConfig } from './store.ts';
+import { refuseWithoutStore } from './tiering-rules.ts';
 import { type TopicKey, topicKeys } from './topic-keys.ts';
 import { type TransactionConfig, transactionConfig } from './transactions.ts';
 import { type ConfigKey, type ConfigValue, parseConfigValue } from './value.ts';
@@ -163,7 +164,9 @@ export interface BrokerConfig {
 /** Reads and validates the configuration of a broker. Throws INVALID_CONFIG, which lists all invalid settings. */
 export function loadConfig(sources: ConfigSources): BrokerConfig {
   const { settings, problems } = readSettings(sources);
-  return fromSettings(settings, problems);
+  const config = fromSettings(settings, problems);
+  refuseWithoutStore(config);
+  return config;
 }
 
 /** Applies layers on top of a configuration. The first layer has the highest priority. Unknown keys are skipped. Throws INVALID_CONFIG. */

@@ -12,6 +12,7 @@ import { brokerKeys } from './keys.ts';
 import { unknownBrokerKey } from './names.ts';
 import { checkValuesLevel } from './parity-values.ts';
 import type { ConfigLayer } from './sources.ts';
+import { newTieringConflicts, refuseWithoutStore, type TopicSettings } from './tiering-rules.ts';
 import { type ConfigKey, parseConfigValue } from './value.ts';
 
 type BrokerConfigs = MetadataImage['brokerConfigs'];
@@ -58,10 +59,13 @@ export function validateDynamicConfig(
   // A removed broker may have left settings behind.
   const present = [...after.keys()].filter((brokerId) => brokerId !== undefined && brokers.has(brokerId));
   for (const brokerId of [undefined, ...present]) {
-    const { topicDefaults } = overlaid(config, layersOf(after, brokerId));
+    const changed = overlaid(config, layersOf(after, brokerId));
+    refuseWithoutStore(changed, (key) => key in set && after.get(brokerId)?.get(key) === set[key]);
+    const { topicDefaults } = changed;
     const earlier = effectiveConfig(config, brokerConfigs, brokerId).config.topicDefaults;
     for (const { name, configs } of configured) {
-      const problem = problemOf(configs, topicDefaults);
+      const problem =
+        problemOf(configs, topicDefaults) ?? newTieringConflicts(topicSettings(configs, topicDefaults), topicSettings(configs, earlier))[0];
       // A topic that was already invalid must not block a change that may repair it.
       if (problem !== undefined && problemOf(configs, earlier) === undefined)
         throw new FlotillaError('INVALID_CONFIG', `The change conflicts with a setting of topic ${name}: ${problem}`);
@@ -148,6 +152,10 @@ export function effectiveTopicConfig(
     }
     return { config, ignored };
   }
+}
+
+export function topicSettings(own: TopicImage['configs'], defaults: TopicConfig): TopicSettings {
+  return { own, config: effectiveTopicConfig(own, defaults).config };
 }
 
 /**

@@ -19,6 +19,8 @@ interface Row {
   readonly explanation: string;
   /** If set, any value other than these harmless ones is rejected. Empty values are never rejected. */
   readonly refusedUnless?: readonly string[];
+  /** No value is rejected if this setting is given too. */
+  readonly replacedBy?: BrokerKey;
 }
 
 const NOT_NEEDED = 'not needed in Flotilla';
@@ -89,7 +91,8 @@ const rows: readonly Row[] = [
   },
   {
     keys: 'remote.log.storage.system.enable',
-    explanation: 'Flotilla has no tiered storage and keeps all records in log.dirs, so remove the setting if that is acceptable',
+    explanation: 'set flotilla.remote.storage.url to turn tiered storage on',
+    replacedBy: 'flotilla.remote.storage.url',
     refusedUnless: ['false'],
   },
   {
@@ -134,7 +137,15 @@ const rows: readonly Row[] = [
   },
   { keys: 'errors.deadletterqueue.auto.create.topics.enable', explanation: 'create a dead letter topic before a group names it' },
   { keys: 'group.streams.*', explanation: 'Flotilla has no streams groups' },
-  { keys: 'log.local.retention.* remote.* follower.fetch.last.tiered.offset.enable', explanation: 'Flotilla has no tiered storage' },
+  {
+    keys: 'remote.log.storage.manager.* rsm.config.*',
+    explanation: 'Flotilla loads no classes, and flotilla.remote.storage.url names the store',
+  },
+  { keys: 'remote.log.metadata.* rlmm.config.*', explanation: "each partition's own log lists its objects in the store" },
+  { keys: 'remote.log.index.* remote.log.reader.*', explanation: 'flotilla.remote.cache.bytes limits all reads from the store' },
+  { keys: 'log.local.retention.*', explanation: 'set log.local.retention.ms or log.local.retention.bytes' },
+  { keys: 'follower.fetch.last.tiered.offset.enable', explanation: "a new replica copies what is on its leader's disk" },
+  { keys: 'remote.*', explanation: NOT_NEEDED },
   { keys: 'zookeeper.*', explanation: 'Flotilla does not use ZooKeeper' },
   {
     keys: [
@@ -176,14 +187,15 @@ export const kafkaSettings = rows.map((row) => ({ ...row, names: row.keys.split(
 /** The full names, without prefixes. Used to suggest a correction for a misspelled key. */
 export const kafkaKeys: readonly string[] = kafkaSettings.flatMap(({ names }) => names.filter((name) => !name.endsWith('*')));
 
-/** Returns undefined if the key is not a Kafka setting either. */
-export function kafkaKeyOf(key: string, value: string): KafkaKey | undefined {
+/** Returns undefined if the key is not a Kafka setting either. `isGiven` says whether another setting has a value. */
+export function kafkaKeyOf(key: string, value: string, isGiven?: (key: BrokerKey) => boolean): KafkaKey | undefined {
   // Strip the prefix that names a listener and, optionally, a SASL mechanism.
   const ofListener = /^listener\.name\.[^.]+\.(?:[^.]+\.(?=sasl\.))?(.+)$/.exec(key)?.[1];
   const name = ofListener ?? key;
   const row = kafkaSettings.find(({ names }) => names.some((pattern) => isNamed(name, pattern)));
   if (row === undefined) return undefined;
-  const { explanation, refusedUnless } = row;
+  const { explanation, refusedUnless, replacedBy } = row;
+  if (replacedBy !== undefined && isGiven?.(replacedBy)) return { explanation: `replaced by ${replacedBy}`, isRefused: false };
   const promisesNothing = ['', ...(refusedUnless ?? [])].some((harmless) => harmless.toLowerCase() === value.trim().toLowerCase());
   return { explanation, isRefused: refusedUnless !== undefined && !promisesNothing };
 }
@@ -214,6 +226,10 @@ export const inKafka: Readonly<Partial<Record<BrokerKey, string>>> = {
   'log.cleaner.delete.retention.ms': 'Starts when a replica cleans the tombstone, regardless of the other replicas.',
   'log.cleaner.dedupe.buffer.size': 'Default: `128MiB`.',
   'log.cleaner.io.max.bytes.per.second': 'Default: no limit.',
+  'log.local.retention.ms': 'A tiered topic with a shorter `retention.ms` is refused.',
+  'log.local.retention.bytes': 'A tiered topic with a smaller `retention.bytes` is refused.',
+  'remote.log.manager.task.interval.ms': 'Default: `30s`.',
+  'remote.log.manager.copier.thread.pool.size': 'Default: `10`.',
   'queued.max.request.bytes': 'Default: no limit (`-1`). Applies to all connections together.',
   'max.connections': 'New connections wait instead of being closed. Can also be set for one listener.',
   'max.connections.per.ip': 'Also applies to the listeners for brokers.',

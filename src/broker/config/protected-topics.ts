@@ -45,10 +45,14 @@ const neverExpires: readonly NeededSetting[] = [
   { key: 'retention.topic.bytes', value: '-1', isMet: ({ deletes, retentionTopicBytes }) => !deletes || retentionTopicBytes < 0 },
 ];
 
+/** The cluster must work while its store is down. */
+const staysLocal: NeededSetting = { key: 'remote.storage.enable', value: 'false', isMet: ({ tiering }) => !tiering.isEnabled };
+
 /** A log of records, of which the newest of each key is state. A copy from another cluster brings records of any age. */
 const compactedRecords: readonly NeededSetting[] = [
   { key: 'cleanup.policy', value: 'compact', isMet: ({ compacts, deletes }) => compacts && !deletes, mustBeSet: true },
   ...neverExpires,
+  staysLocal,
   {
     key: 'max.message.bytes',
     value: '2147483647',
@@ -64,7 +68,7 @@ const compactedRecords: readonly NeededSetting[] = [
 
 /** The log of a state machine, which trims the log itself. Its entries have no keys to compact by. */
 const stateMachineLog = {
-  settings: [{ key: 'cleanup.policy', value: 'delete', isMet: ({ compacts }) => !compacts }, ...neverExpires],
+  settings: [{ key: 'cleanup.policy', value: 'delete', isMet: ({ compacts }) => !compacts }, ...neverExpires, staysLocal],
   takesRecords: () => false,
   canBeUnprotected: false,
 } as const satisfies Partial<ProtectedTopic>;

@@ -17,6 +17,7 @@ const typesInKafka: Readonly<Partial<Record<BrokerKey, SettingType>>> = {
   'log.cleaner.dedupe.buffer.size': 'long',
   'log.cleaner.io.max.bytes.per.second': 'double',
   'log.cleaner.backoff.ms': 'long',
+  'remote.log.manager.task.interval.ms': 'long',
   'queued.max.request.bytes': 'long',
   'leader.imbalance.check.interval.seconds': 'long',
   'offsets.topic.replication.factor': 'short',

@@ -71,7 +71,7 @@ export function readSettings(sources: ConfigSources): ReadSettings {
     ...brokerKeys.map((row) => settingOf(row, layers)),
     ...ofListeners.map((row) => settingOf(row, layers)).filter(({ value }) => value !== undefined),
   ];
-  const others = readOthers(layers);
+  const others = readOthers(layers, (key) => Boolean(textOf(key)?.trim()));
   const loopback = loopbackWarning(textOf);
   return {
     settings,
@@ -142,7 +142,7 @@ export function environmentName(key: string): string {
 }
 
 /** Checks the keys in the file or in --set that are not Flotilla settings. They are either Kafka settings or unknown. */
-function readOthers(layers: readonly ConfigLayer[]): Pick<ReadSettings, 'problems' | 'warnings'> {
+function readOthers(layers: readonly ConfigLayer[], isGiven: (key: string) => boolean): Pick<ReadSettings, 'problems' | 'warnings'> {
   const refused = new Map<string, string[]>();
   const idle = new Map<string, string[]>();
   const unknown: string[] = [];
@@ -150,7 +150,7 @@ function readOthers(layers: readonly ConfigLayer[]): Pick<ReadSettings, 'problem
     if (source === 'environment') continue;
     for (const [key, value] of given) {
       if (rowOf(key) !== undefined || (key.startsWith('listener.name.') && value.trim() === '')) continue;
-      const kafkas = kafkaKeyOf(key, value);
+      const kafkas = kafkaKeyOf(key, value, isGiven);
       if (kafkas === undefined) unknown.push(unknownBrokerKey(key, source === 'file' ? 'in the file' : 'in --set'));
       else append(kafkas.isRefused ? refused : idle, kafkas.explanation, key);
     }

@@ -16,6 +16,7 @@ import { directoryOf, findProcesses } from '../../server/processes/directories.t
 import { type DirectoryContext, readStored, type StoredDirectory, type StoredReplica } from '../../storage/inspection/directory.ts';
 import { type Damage, kindName, type StoredEntry, storedEntries } from '../../storage/inspection/log.ts';
 import { StoredTransactions, storedMarker, type TransactionCounts } from '../../storage/inspection/transactions.ts';
+import { decodeRemoteTier } from '../../storage/log/remote-tier.ts';
 import { isRecordBatch } from '../../storage/payload.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { byteSize, count, integerText } from '../output/format.ts';
@@ -118,10 +119,26 @@ export async function describeLogs(session: Session, directory: string): Promise
       await session.out.line(`set aside (read them with \`flotilla log dump --aside\`): ${aside.map(nameOf).join(', ')}`);
     await session.out.line('');
     await session.out.line(replicaTable(rows, session.colour));
+    for (const replica of replicas) noteRemote(session, replica, nameOf(replica));
   });
 }
 
-function describeReplica({ group, replicaId, segments, snapshots, wal }: StoredReplica, name: string) {
+/** The records between the two starts are only in the bucket. */
+function startsOf({ segments, snapshots }: StoredReplica) {
+  const newest = snapshots.at(-1);
+  if (newest?.remote === undefined) return { logStartOffset: Math.max(segments[0]?.base.offset ?? 0, newest?.logStartOffset ?? 0) };
+  const { logStartOffset, nextOffset } = newest;
+  return { logStartOffset, localStartOffset: Math.max(logStartOffset, segments[0]?.base.offset ?? nextOffset) };
+}
+
+function noteRemote(session: Session, replica: StoredReplica, name: string): void {
+  const { logStartOffset, localStartOffset = logStartOffset } = startsOf(replica);
+  if (localStartOffset > logStartOffset)
+    session.note(`${name}: the records before offset ${localStartOffset} are only in the bucket, which this command does not read.`);
+}
+
+function describeReplica(replica: StoredReplica, name: string) {
+  const { group, replicaId, segments, snapshots, wal } = replica;
   const newest = snapshots.at(-1);
   const first = segments[0]?.base;
   const last = segments.at(-1);
@@ -139,7 +156,7 @@ function describeReplica({ group, replicaId, segments, snapshots, wal }: StoredR
     firstIndex: first?.index ?? newest?.firstIndex ?? 1,
     lastIndex: entries.at(-1)?.index ?? Math.max(wal?.synced ?? 0, last?.lastIndex ?? 0),
     syncedIndex: wal?.synced ?? 0,
-    logStartOffset: Math.max(first?.offset ?? 0, newest?.logStartOffset ?? 0),
+    ...startsOf(replica),
     segments: segments.length,
     cleanedSegments: segments.filter(({ base }) => base.generation > 0).length,
     cleanedIndex: segments.findLast(({ base }) => base.generation > 0)?.lastIndex ?? 0,
@@ -208,6 +225,7 @@ export async function verifyLogs(session: Session, directory: string): Promise<v
     }
     const frames = wal.files.reduce((sum, file) => sum + file.frames, 0);
     const summary = { replicas: replicas.length, entries, bytes, walFrames: frames, damage: found, transactions };
+    for (const replica of replicas) noteRemote(session, replica, nameOf(replica));
     for (const line of transactions.flatMap(transactionLines)) session.note(line);
     if (session.json) await session.out.json(summary);
     const what = `${count(replicas.length, 'replica')}, ${integerText(entries)} entries in segments, ${count(frames, 'flush frame')}`;
@@ -243,6 +261,7 @@ export async function dumpLog(session: Session, directory: string, options: Dump
   await opened(session, directory, async ({ access, replicas, aside, nameOf }) => {
     const replica = chosen(options.aside === true ? aside : replicas, nameOf, options.partition);
     const { offset, timeMs } = startOf(options.from, replica);
+    noteRemote(session, replica, nameOf(replica));
     const toLine = lineFormat({ format: session.json ? 'json' : 'key-value', encoding: options.encoding });
     let left = options.max ?? Number.POSITIVE_INFINITY;
     const damage: Damage[] = [];
@@ -324,6 +343,10 @@ function chosen(replicas: readonly StoredReplica[], nameOf: Opened['nameOf'], na
 function entryJson({ row, payload, ...rest }: StoredEntry | WalEntry) {
   const { index, term, kind, nextOffset, recordCount, length } = row;
   const base = { index, term, kind: kindName(kind), bytes: length, inWal: 'inWal' in rest, damaged: payload === undefined };
+  if (base.kind === 'remoteTier' && payload !== undefined && payload.length > 0) {
+    const { localStartOffset, endOffset: remoteEndOffset } = decodeRemoteTier(payload);
+    return { ...base, localStartOffset, remoteEndOffset };
+  }
   if (recordCount === 0) return base;
   const offsets = { baseOffset: nextOffset - recordCount, lastOffset: nextOffset - 1, records: recordCount };
   if (payload === undefined) return { ...base, ...offsets };
@@ -348,6 +371,8 @@ function entryLine(entry: StoredEntry | WalEntry): string {
   const json = entryJson(entry);
   const place = `index ${json.index} term ${json.term}`;
   const state = `${json.inWal ? ' (in the write-ahead log)' : ''}${json.damaged ? ' DAMAGED' : ''}${'cleaned' in json ? ' cleaned' : ''}`;
+  if ('remoteEndOffset' in json)
+    return `${place} ${json.kind} ${json.bytes} bytes, uploaded below ${json.remoteEndOffset}, local from ${json.localStartOffset}${state}`;
   if (!('baseOffset' in json)) return `${place} ${json.kind} ${json.bytes} bytes${state}`;
   const offsets = `${place} offsets ${json.baseOffset} to ${json.lastOffset} ${json.bytes} bytes`;
   if (!('producerId' in json)) return `${offsets}${state}`;

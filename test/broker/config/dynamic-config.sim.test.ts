@@ -13,13 +13,13 @@ import {
 import { brokerKeys } from '../../../src/broker/config/keys.ts';
 import type { ConfigKey } from '../../../src/broker/config/value.ts';
 import { applyRecords, emptyImage } from '../../../src/metadata/apply.ts';
-import { JOBS_LEVEL } from '../../../src/metadata/feature-levels.ts';
+import { FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import type { BrokerRegistration, MetadataImage, TopicImage } from '../../../src/metadata/image.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
 
 const rows: readonly ConfigKey[] = brokerKeys;
 const dynamicRows = rows.filter(({ dynamic }) => dynamic);
-const file = loadConfig({ set: ['node.id=7'] });
+const file = loadConfig({ set: ['node.id=7', 'flotilla.remote.storage.url=file:///store'] });
 
 type Values = Readonly<Record<string, string>>;
 
@@ -67,7 +67,7 @@ describe('changing a setting while brokers run', () => {
     // Some settings are only valid together with another one.
     const companion: Values = row.key === 'broker.session.timeout.ms' ? { 'broker.heartbeat.interval.ms': '50' } : {};
     const after = configsOf({ ...set, ...companion });
-    validateDynamicConfig(file, { ...imageOf(before), featureLevel: JOBS_LEVEL }, { ...set, ...companion }, after);
+    validateDynamicConfig(file, { ...imageOf(before), featureLevel: FEATURE_LEVEL }, { ...set, ...companion }, after);
     const { config, ignored } = effectiveConfig(file, after);
     expect(ignored).toEqual([]);
     const { settings: _now, ...now } = config;

@@ -82,9 +82,6 @@ describe('a setting without effect', () => {
     ['preallocate', 'TRUE'],
     ['leader.replication.throttled.replicas', '*'],
     ['leader.replication.throttled.replicas', '0:1, 1:2'],
-    ['remote.storage.enable', 'false'],
-    ['remote.log.copy.disable', 'true'],
-    ['local.retention.ms', '999999999999'],
   ])('%s=%s changes nothing', (key, value) => expect(take(key, value)).toEqual(defaults));
 
   it.each([
@@ -97,7 +94,6 @@ describe('a setting without effect', () => {
     ['preallocate', 'yes', /one of true, false/],
     ['follower.replication.throttled.replicas', '0:1,*', /a comma-separated list that matches/],
     ['follower.replication.throttled.replicas', 'none', /a comma-separated list that matches/],
-    ['remote.storage.enable', 'true', /is not supported\. Flotilla has no tiered storage/],
     ['local.retention.bytes', '-3', /at least -2/],
     ['message.format.version', '3.0', /There is no setting message\.format\.version \(of a topic\)\. Kafka removed it in 4\.0\. Remove it/],
     ['flush.mss', '1', /Did you mean flush\.ms\?/],

@@ -23,7 +23,8 @@ describe('Kafka settings', () => {
 
   it.each([
     [{ 'principal.builder.class': 'com.example.Builder' }, /loads no classes/],
-    [{ 'remote.log.storage.system.enable': 'true' }, /no tiered storage/],
+    [{ 'remote.log.storage.system.enable': 'true' }, /set flotilla\.remote\.storage\.url/],
+    [{ 'remote.log.storage.system.enable': 'true', 'flotilla.remote.storage.url': 'file:///store' }, /^none$/],
     [{ 'delete.topic.enable': 'false' }, /can always be deleted/],
     [{ 'zookeeper.connect': 'a:2181' }, /controller\.quorum\.voters/],
     [{ 'remote.log.storage.system.enable': 'false', 'delete.topic.enable': 'TRUE', 'ssl.client.auth': 'none' }, /^none$/],

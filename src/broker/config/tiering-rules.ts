@@ -1,0 +1,95 @@
+/**
+ * The rules between the settings for tiered storage, after Kafka's LogConfig. They judge only changes. A broker obeys whatever is stored,
+ * because ignoring one of these settings could delete records.
+ */
+import { FlotillaError } from '../../base/errors.ts';
+import type { BrokerConfig, TopicConfig } from './config.ts';
+import { allOf } from './names.ts';
+
+const ENABLE = 'remote.storage.enable';
+/** As a local limit, this means the limit of the whole log. */
+const AS_RETENTION = -2;
+const NEEDS_STORE = 'needs a store. Set flotilla.remote.storage.url on all brokers and controllers, and restart them.';
+const TURN_OFF = `${ENABLE}=false and remote.log.delete.on.disable=true`;
+
+export interface TopicSettings {
+  /** What the topic itself sets. */
+  readonly own: ReadonlyMap<string, string>;
+  readonly config: TopicConfig;
+}
+
+/** `before` is undefined for a new topic. Throws INVALID_CONFIG. */
+export function checkTiering(after: TopicSettings, before: TopicSettings | undefined, hasStore: boolean): void {
+  const isNewlyAsked = asksForTiering(after) && !(before && asksForTiering(before));
+  if (isNewlyAsked && !hasStore) refuse([`${ENABLE}=true ${NEEDS_STORE}`]);
+  if (before !== undefined && isTiered(before.config)) checkLeaving(after.config);
+  refuse(newTieringConflicts(after, before));
+}
+
+/** A conflict that the topic has already must not block other changes. */
+export function newTieringConflicts(after: TopicSettings, before: TopicSettings | undefined): string[] {
+  const known = before === undefined ? [] : conflictsOf(before);
+  return conflictsOf(after).filter((conflict) => !known.includes(conflict));
+}
+
+/** Throws INVALID_CONFIG if a setting for which `isNew` holds asks for a store, and the broker has none. */
+export function refuseWithoutStore({ remote, topicDefaults }: BrokerConfig, isNew: (key: string) => boolean = () => true): void {
+  if (remote.url !== undefined) return;
+  const asking = [
+    ...(remote.backupIntervalMs > 0 ? ['flotilla.backup.interval.ms'] : []),
+    ...(topicDefaults.tiering.isEnabled ? ['flotilla.log.remote.storage.enable'] : []),
+  ];
+  refuse(asking.filter(isNew).map((key) => `${key} ${NEEDS_STORE}`));
+}
+
+function checkLeaving({ tiering, compacts }: TopicConfig): void {
+  const deletion = `To delete the records that are only in the store, set ${TURN_OFF}.`;
+  if (tiering.isEnabled && compacts) refuse([`A topic with tiered storage cannot be compacted. ${deletion}`]);
+  if (tiering.isEnabled || tiering.deletesOnDisable) return;
+  const keeping = `To keep them and upload no more, set ${ENABLE}=true and remote.log.copy.disable=true.`;
+  refuse([`The change turns tiered storage off. ${deletion} ${keeping}`]);
+}
+
+function conflictsOf(topic: TopicSettings): string[] {
+  const { tiering, compacts, retentionMs, retentionBytes } = topic.config;
+  if (compacts && asksForTiering(topic))
+    return [`A compacted topic cannot have ${ENABLE}=true. Remove that setting, or set cleanup.policy=delete.`];
+  if (!isTiered(topic.config)) return [];
+  return [
+    ...limitConflicts(topic, 'ms', { whole: retentionMs, local: tiering.localRetentionMs, lag: tiering.copyLagMs }),
+    ...limitConflicts(topic, 'bytes', { whole: retentionBytes, local: tiering.localRetentionBytes, lag: tiering.copyLagBytes }),
+  ];
+}
+
+/** Unlike in Kafka, the brokers' defaults conflict with nothing. Otherwise a local retention of a day would forbid topics of an hour. */
+function limitConflicts({ own, config }: TopicSettings, unit: 'ms' | 'bytes', given: Record<'whole' | 'local' | 'lag', number>): string[] {
+  const [wholeKey, localKey, lagKey] = [`retention.${unit}`, `local.retention.${unit}`, `remote.copy.lag.${unit}`];
+  const whole = limitOf(given.whole);
+  const local = given.local === AS_RETENTION ? whole : limitOf(given.local);
+  const asWhole = `${localKey}=${AS_RETENTION}, which means ${wholeKey}`;
+  const conflicts: string[] = [];
+  if (own.has(localKey) && local > whole)
+    conflicts.push(`${localKey}=${given.local} keeps more than ${wholeKey}=${whole}. Raise ${wholeKey}, or set ${asWhole}.`);
+  if (own.has(lagKey) && given.lag > local)
+    conflicts.push(`${lagKey}=${given.lag} is more than the local retention of ${local}. Lower it, or raise ${localKey}.`);
+  if (own.has('remote.log.copy.disable') && config.tiering.isCopyDisabled && local < whole)
+    conflicts.push(`With remote.log.copy.disable=true, new records stay on the disks despite ${localKey}=${local}. Set ${asWhole}.`);
+  return conflicts;
+}
+
+function limitOf(value: number): number {
+  return value < 0 ? Number.POSITIVE_INFINITY : value;
+}
+
+function asksForTiering({ own, config }: TopicSettings): boolean {
+  return own.has(ENABLE) && config.tiering.isEnabled;
+}
+
+/** The brokers' default passes over compacted topics. */
+function isTiered({ tiering, compacts }: TopicConfig): boolean {
+  return tiering.isEnabled && !compacts;
+}
+
+function refuse(problems: readonly string[]): void {
+  if (problems.length > 0) throw new FlotillaError('INVALID_CONFIG', allOf(problems));
+}
