@@ -8,6 +8,7 @@ import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
 import { brokerCompressions } from '../../platform/compression/reused/codecs.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { nativeCrc32c } from '../../platform/crc32c.ts';
+import { AesCipher } from '../../platform/object-store/cipher.ts';
 import type { Lane, MakeCore, PeerIdentity } from '../../raft/types.ts';
 import { inlineCompute } from '../../record/cleaning.ts';
 import { CompressionTable } from '../../record/compression.ts';
@@ -159,8 +160,12 @@ export class SimCluster {
     this.time.pause(machine.completions, 0);
     this.onStart(machine);
     const compression = new CompressionTable(brokerCompressions);
+    const config = this.#configOf(machine);
+    const cryptography = seededCryptography(environment);
+    const { encryptionKeys = [] } = config.store;
+    const cipher = encryptionKeys.length === 0 ? undefined : new AesCipher(encryptionKeys, cryptography.randomBytes);
     machine.broker = await startBroker({
-      config: this.#configOf(machine),
+      config,
       environment,
       disk: diskOfProcess(disk, environment),
       openStateStore: async (path) => {
@@ -181,12 +186,12 @@ export class SimCluster {
         return this.network.serve(host, environment, options);
       },
       openTokenVerifier: this.#options.openTokenVerifier,
-      remote: { openStore: async (url) => this.stores.at(url).open(environment), cipher: undefined },
+      remote: { openStore: async (url) => this.stores.at(url).open(environment), cipher },
       crc32,
       crc32c: nativeCrc32c,
       compression,
       compute: inlineCompute({ compression, crc32c: nativeCrc32c }),
-      cryptography: seededCryptography(environment),
+      cryptography,
       log: (this.#options.log ?? silentLogger).child({ broker: id, ...(this.copies.has(machine) && { host }) }),
       makeCore: machine.apart ? undefined : this.#options.makeCore,
       openFlows: this.#options.openFlows,

@@ -1,6 +1,13 @@
 /** Simulated buckets. They outlive machines and clusters, and each request runs on the virtual time of its sender. */
 import { type Abortable, onAbort } from '../../base/abort.ts';
-import { type ListPage, type ListPosition, type ObjectStore, RemoteStorageError, type StoredObject } from '../../base/object-store.ts';
+import {
+  type ByteRange,
+  type ListPage,
+  type ListPosition,
+  type ObjectStore,
+  RemoteStorageError,
+  type StoredObject,
+} from '../../base/object-store.ts';
 import { SeededRandom } from './random.ts';
 import type { VirtualEnvironment, VirtualTime } from './virtual-environment.ts';
 
@@ -11,9 +18,10 @@ export interface StoreFault {
    * - `slow`: the request takes effect and is answered after `delayMs` more, even if its sender has given up or died.
    * - `down`, `refused`: it fails as unavailable or as refused, without an effect.
    * - `hang`: it has no effect and no answer.
-   * - `ambiguous`: it fails as unavailable, but takes effect, `delayMs` after the answer.
+   * - `ambiguous`: it fails as unavailable, but takes effect, `delayMs` later.
+   * - `forgets`: a put succeeds, but its object is not kept.
    */
-  readonly kind: 'slow' | 'down' | 'refused' | 'hang' | 'ambiguous';
+  readonly kind: 'slow' | 'down' | 'refused' | 'hang' | 'ambiguous' | 'forgets';
   /** Default: 0. */
   readonly delayMs?: number | undefined;
   /** The share of the matching requests that it hits. Default: 1. */
@@ -24,6 +32,8 @@ export interface StoreFault {
   readonly requests?: readonly StoreRequest[] | undefined;
   /** Only the keys and folders that match. */
   readonly keys?: RegExp | undefined;
+  /** Called for each request that it hits. */
+  readonly onHit?: (() => void) | undefined;
 }
 
 export interface SimObject {
@@ -36,6 +46,7 @@ export interface StoreEvent {
   readonly request: StoreRequest;
   /** For a listing, the folder. */
   readonly key: string;
+  readonly range?: ByteRange | undefined;
   /** Its `name` is the host, and its `time` is that of its cluster. */
   readonly by: VirtualEnvironment;
 }
@@ -44,6 +55,8 @@ export class SimObjectStore {
   readonly url: string;
   /** Tests may remove and replace objects. */
   readonly objects = new Map<string, SimObject>();
+  /** The keys of the puts that the fault `forgets` has hit. */
+  readonly forgotten = new Set<string>();
   /** How many requests were sent, including those that failed. */
   readonly requests: Record<StoreRequest, number> = { put: 0, get: 0, list: 0, delete: 0 };
   /** All puts and deletes, in order. */
@@ -67,6 +80,11 @@ export class SimObjectStore {
   /** The keys that match, in order. */
   keys(pattern = /^/): string[] {
     return [...this.objects.keys()].filter((key) => pattern.test(key)).sort();
+  }
+
+  /** Adds these objects, such as those of another store. */
+  fill(objects: ReadonlyMap<string, SimObject>): void {
+    for (const [key, object] of objects) this.objects.set(key, object);
   }
 
   /** Flips a bit, by default in the object's middle. A second call flips it back. */
@@ -97,7 +115,7 @@ export class SimObjectStore {
           this.objects.set(key, { bytes: joined(parts), modifiedMs: Math.floor(by.time.wallMs()) });
         }),
       get: (key, range, signal) =>
-        this.#send({ request: 'get', key, by }, signal, () =>
+        this.#send({ request: 'get', key, range, by }, signal, () =>
           this.objects.get(key)?.bytes.slice(range?.position, range && range.position + range.length),
         ),
       list: (folder, from, signal) => this.#send({ request: 'list', key: folder, by }, signal, () => this.#page(folder, from)),
@@ -113,7 +131,8 @@ export class SimObjectStore {
     this.requests[request]++;
     const { promise, resolve, reject } = Promise.withResolvers<T>();
     const release = onAbort(signal, () => reject(this.#error('unavailable')));
-    const { kind, delayMs = 0 } = [...this.#faults].find((fault) => this.#hits(fault, event)) ?? {};
+    const { kind, delayMs = 0, onHit } = [...this.#faults].find((fault) => this.#hits(fault, event)) ?? {};
+    onHit?.();
     const oneWayMs = this.#random.between(...this.latencyMs) / 2;
     const answer = (settle: () => void) => {
       const arrive = () => {
@@ -127,6 +146,9 @@ export class SimObjectStore {
         const result = this.#apply(event, effect);
         answer(() => resolve(result));
       });
+    } else if (kind === 'forgets') {
+      this.forgotten.add(event.key);
+      answer(() => resolve(undefined as T));
     } else if (kind !== 'hang') {
       if (kind === 'ambiguous') by.time.schedule(oneWayMs + delayMs, () => this.#apply(event, effect));
       answer(() => reject(this.#error(kind === 'refused' ? kind : 'unavailable')));
@@ -134,7 +156,8 @@ export class SimObjectStore {
     return promise;
   }
 
-  #hits({ host, requests, keys, share = 1 }: StoreFault, { by, request, key }: StoreEvent): boolean {
+  #hits({ kind, host, requests, keys, share = 1 }: StoreFault, { by, request, key }: StoreEvent): boolean {
+    if (kind === 'forgets' && request !== 'put') return false;
     const matches = (host ?? by.name) === by.name && (requests?.includes(request) ?? true) && (keys?.test(key) ?? true);
     return matches && this.#random.chance(share);
   }
