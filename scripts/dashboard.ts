@@ -344,6 +344,48 @@ const rows: readonly (readonly [title: string, height: number, panels: readonly 
     ],
   ],
   [
+    'Tiers and backups',
+    8,
+    [
+      {
+        title: 'Size of each tier',
+        what: 'The disks count every replica. The store has one copy.',
+        targets: [
+          [`sum(flotilla_log_size_bytes{${BROKER}})`, 'on disk'],
+          [`sum(flotilla_remote_size_bytes{${BROKER}})`, 'in the store'],
+          [`sum(flotilla_remote_pending_bytes{${BROKER}})`, 'to upload'],
+        ],
+        unit: 'bytes',
+      },
+      {
+        title: 'Upload delay and backup age',
+        what: 'How long the slowest upload is overdue, and the age of the newest backup.',
+        targets: [
+          [`max(flotilla_remote_behind_seconds{${BROKER}})`, 'uploads'],
+          ['min(flotilla_backup_age_seconds)', 'backup'],
+        ],
+        unit: 's',
+      },
+      {
+        title: 'Traffic of the store',
+        what: 'Bytes per second to and from the store.',
+        targets: [
+          [`sum(rate(flotilla_remote_uploaded_bytes_total{${BROKER}}${RATE}))`, 'uploaded'],
+          [`sum(rate(flotilla_remote_downloaded_bytes_total{${BROKER}}${RATE}))`, 'downloaded'],
+        ],
+        unit: 'Bps',
+      },
+      {
+        title: 'Requests to the store',
+        what: 'Requests per second, including retries.',
+        targets: [
+          [`sum by (request) (rate(flotilla_remote_requests_total{${BROKER}}${RATE}))`, '{{request}}'],
+          [`sum(rate(flotilla_remote_failed_requests_total{${BROKER}}${RATE}))`, 'failed'],
+        ],
+      },
+    ],
+  ],
+  [
     'Processes',
     8,
     [

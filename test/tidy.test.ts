@@ -380,6 +380,7 @@ describe('the house is in order', () => {
       'admin/flows/survey.ts',
       'admin/flows/unread.ts',
       'broker/operations/groups/group-positions.ts',
+      'broker/operations/health/store.ts',
       'streams/task/time-bound.ts',
       'streams/task/topic-limits.ts',
       'worker/aws/keys.ts',

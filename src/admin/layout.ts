@@ -56,13 +56,14 @@ export async function readLayout(admin: Admin, topics: readonly string[] | undef
   return { brokers: byId(cluster.brokers), partitions };
 }
 
-/** Returns sizes by `TOPICID/PARTITION`. Partitions whose leader could not be reached are omitted. */
+/** Returns sizes on disk by `TOPICID/PARTITION`. Partitions whose leader could not be reached are omitted. */
 export async function sizesOf(admin: Admin, topics: readonly string[], call: CallOptions): Promise<ReadonlyMap<string, PartitionSize>> {
   const sizes = new Map<string, PartitionSize>();
   await concurrently(topics, MAX_CONCURRENT_TOPICS, async (name) => {
     try {
       const { topicId, partitions } = await admin.describeTopic(name, call);
-      for (const { partition, sizeBytes: bytes, load, error } of partitions) {
+      for (const { partition, sizeBytes, tiers, load, error } of partitions) {
+        const bytes = tiers?.localBytes ?? sizeBytes;
         if (error === undefined) sizes.set(`${topicId}/${partition}`, { bytes, load: load?.leaderWeight });
       }
     } catch (error) {

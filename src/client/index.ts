@@ -15,6 +15,7 @@ export type {
   RecordPlace as FindingPlace,
   SeenMark,
 } from '../contracts/flows.ts';
+export type { PartitionTiers, StoreHealth, StoreReport, TierSizes } from '../contracts/tiers.ts';
 export { partitionForKey } from '../record/partitioner.ts';
 export type { BatchHeader, Compression, CompressionName, Record, RecordHeader } from '../record/types.ts';
 export type { SchemaType } from '../schema/types.ts';

@@ -83,7 +83,7 @@ const formats: readonly Newer[] = [
     name: 'a snapshot',
     bytes: newerSnapshot(),
     read: (bytes) => decodeSnapshot(bytes, crc32),
-    says: /snapshot was written by a newer release \(format 99, this one reads up to 4\)\. Start that release/,
+    says: /snapshot was written by a newer release \(format 99, this one reads up to 5\)\. Start that release/,
   },
   {
     name: 'a replica file',

@@ -2,8 +2,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import { SHARED_FILES_LEVEL } from '../../src/metadata/feature-levels.ts';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { SHARED_FILES_LEVEL, TIERS_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { BrokerUnderTest, type Ended, freePorts, RestartCommand, run } from '../processes.ts';
 import { checkOut } from './base.ts';
 
@@ -37,6 +37,7 @@ export class MixedCluster implements AsyncDisposable {
     const addresses = IDS.map((id) => `127.0.0.1:${firstPort + id - 1}`);
     this.bootstrap = addresses.join(',');
     this.#mains = { older: join(olderSources, 'src/cli/main.ts'), newer: fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url)) };
+    mkdirSync(this.#store);
     for (const id of IDS) {
       mkdirSync(this.dataOf(id));
       const settings = {
@@ -69,7 +70,9 @@ export class MixedCluster implements AsyncDisposable {
   /** Starts a broker without waiting for it to be ready. */
   launch(id: number, release: Release, options: readonly string[] = []): BrokerUnderTest {
     const own = release === 'newer' || this.#olderLevel >= SHARED_FILES_LEVEL ? SHARED_FILES : [];
-    const broker = new BrokerUnderTest(['--config', this.#configOf(id), ...own, ...options], { main: this.#mains[release] });
+    const hasStore = release === 'newer' || this.#olderLevel >= TIERS_LEVEL;
+    const store = hasStore ? ['--set', `flotilla.remote.storage.url=${pathToFileURL(this.#store)}`] : [];
+    const broker = new BrokerUnderTest(['--config', this.#configOf(id), ...own, ...store, ...options], { main: this.#mains[release] });
     this.#brokers.set(id, broker);
     return broker;
   }
@@ -113,6 +116,10 @@ export class MixedCluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#brokers.values()].map((broker) => (broker.isRunning ? broker.end('SIGKILL') : broker.ended)));
     if (!this.keep) rmSync(this.directory, { recursive: true, force: true, maxRetries: 3 });
+  }
+
+  get #store(): string {
+    return join(this.directory, 'store');
   }
 
   #configOf(id: number): string {

@@ -3,8 +3,9 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Assignor, Client } from '../../src/client/index.ts';
-import { QUEUES_LEVEL, SHARED_FILES_LEVEL, TEAMS_LEVEL, WORKERS_LEVEL } from '../../src/metadata/feature-levels.ts';
+import { QUEUES_LEVEL, SHARED_FILES_LEVEL, TEAMS_LEVEL, TIERS_LEVEL, WORKERS_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { IDS, type MixedCluster } from './cluster.ts';
 
 const TOPIC = 'left-behind';
@@ -36,6 +37,21 @@ export async function checkNewerBrokers(client: Client, cluster: MixedCluster, l
   else await assert.rejects(client.admin.acls.create(RULE), TOO_EARLY);
   assert.equal((await client.admin.acls.check(RULE)).allowed, true);
   await checkTeams(client, level);
+  await checkTiers(client, level);
+}
+
+/** Uploads the records that the older release wrote. */
+async function checkTiers({ admin }: Client, level: number): Promise<void> {
+  const tiering = admin.alterTopicConfigs(TOPIC, { set: { 'remote.storage.enable': 'true' } });
+  if (level < TIERS_LEVEL) {
+    const tooEarly = { code: 'INVALID_CONFIG', message: /feature level 15.*flotilla feature upgrade/ };
+    await assert.rejects(tiering, tooEarly);
+    return assert.rejects(admin.alterBrokerConfigs(undefined, { set: { 'flotilla.backup.interval.ms': '1m' } }), tooEarly);
+  }
+  await tiering;
+  await admin.alterBrokerConfigs(undefined, { set: { 'flotilla.remote.segment.ms': '1' } });
+  const signal = AbortSignal.timeout(60_000);
+  while (!(await admin.describeTopic(TOPIC, { signal })).partitions[0]?.tiers?.remoteBytes) await sleep(100);
 }
 
 async function checkTeams({ admin: { acls, users } }: Client, level: number): Promise<void> {

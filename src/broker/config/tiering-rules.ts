@@ -3,8 +3,8 @@
  * because ignoring one of these settings could delete records.
  */
 import { FlotillaError } from '../../base/errors.ts';
-import type { BrokerConfig, TopicConfig } from './config.ts';
 import { allOf } from './names.ts';
+import type { RemoteConfig, TieringConfig } from './remote.ts';
 
 const ENABLE = 'remote.storage.enable';
 /** As a local limit, this means the limit of the whole log. */
@@ -12,10 +12,18 @@ const AS_RETENTION = -2;
 const NEEDS_STORE = 'needs a store. Set flotilla.remote.storage.url on all brokers and controllers, and restart them.';
 const TURN_OFF = `${ENABLE}=false and remote.log.delete.on.disable=true`;
 
+/** The part of TopicConfig that the rules read. */
+interface Retention {
+  readonly tiering: TieringConfig;
+  readonly compacts: boolean;
+  readonly retentionMs: number;
+  readonly retentionBytes: number;
+}
+
 export interface TopicSettings {
   /** What the topic itself sets. */
   readonly own: ReadonlyMap<string, string>;
-  readonly config: TopicConfig;
+  readonly config: Retention;
 }
 
 /** `before` is undefined for a new topic. Throws INVALID_CONFIG. */
@@ -33,7 +41,10 @@ export function newTieringConflicts(after: TopicSettings, before: TopicSettings 
 }
 
 /** Throws INVALID_CONFIG if a setting for which `isNew` holds asks for a store, and the broker has none. */
-export function refuseWithoutStore({ remote, topicDefaults }: BrokerConfig, isNew: (key: string) => boolean = () => true): void {
+export function refuseWithoutStore(
+  { remote, topicDefaults }: { readonly remote: RemoteConfig; readonly topicDefaults: Retention },
+  isNew: (key: string) => boolean = () => true,
+): void {
   if (remote.url !== undefined) return;
   const asking = [
     ...(remote.backupIntervalMs > 0 ? ['flotilla.backup.interval.ms'] : []),
@@ -42,7 +53,7 @@ export function refuseWithoutStore({ remote, topicDefaults }: BrokerConfig, isNe
   refuse(asking.filter(isNew).map((key) => `${key} ${NEEDS_STORE}`));
 }
 
-function checkLeaving({ tiering, compacts }: TopicConfig): void {
+function checkLeaving({ tiering, compacts }: Retention): void {
   const deletion = `To delete the records that are only in the store, set ${TURN_OFF}.`;
   if (tiering.isEnabled && compacts) refuse([`A topic with tiered storage cannot be compacted. ${deletion}`]);
   if (tiering.isEnabled || tiering.deletesOnDisable) return;
@@ -86,7 +97,7 @@ function asksForTiering({ own, config }: TopicSettings): boolean {
 }
 
 /** The brokers' default passes over compacted topics. */
-function isTiered({ tiering, compacts }: TopicConfig): boolean {
+function isTiered({ tiering, compacts }: Retention): boolean {
   return tiering.isEnabled && !compacts;
 }
 

@@ -13,6 +13,7 @@ import { MAX_GROUPS } from './groups.ts';
 import type { Metric, Sample } from './metric.ts';
 import type { Observation, ObservedComponents } from './observation.ts';
 import { queueMetrics } from './queues.ts';
+import { storeMetrics } from './store.ts';
 
 export type { Metric, Sample };
 
@@ -226,7 +227,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'flotilla_log_size_bytes',
     type: 'gauge',
-    help: "Bytes of record batches stored in this broker's replicas.",
+    help: "Bytes of record batches on the disk of this broker's replicas.",
     labels: ['topic'],
     read: ({ components }) => Array.from(components?.logBytes ?? [], ([topic, value]) => ({ labels: { topic }, value })),
   },
@@ -449,6 +450,7 @@ export const metrics: readonly Metric[] = [
     read: byGroup(({ lag }) => lag),
   },
   ...queueMetrics,
+  ...storeMetrics,
 
   {
     name: 'flotilla_transactional_ids',

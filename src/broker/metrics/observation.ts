@@ -2,6 +2,7 @@
 
 import type { TopicId } from '../../base/ids.ts';
 import type { FindingItem } from '../../contracts/flows.ts';
+import { type StoreReport, sumOfTiers, type TierSizes } from '../../contracts/tiers.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import type { WriteAheadLog } from '../../storage/types.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
@@ -9,6 +10,8 @@ import type { Logins } from '../access/logins/logins.ts';
 import type { GroupCoordinators } from '../groups/coordinators.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { RequestCounts } from '../operations/health/request-counts.ts';
+import { storeReport } from '../operations/health/store.ts';
+import { tiersOf } from '../operations/health/tiers.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import { highWatermarks } from '../operations/topics/describe-topic.ts';
 import { type HeldPartition, heldPartitions } from '../operations/transactions/held-partitions.ts';
@@ -69,6 +72,12 @@ export interface ObservedComponents extends MetricSources {
   readonly held: readonly HeldPartition[];
   /** Those of the whole cluster. Only the controller has them, from its second scrape on. */
   readonly findings: readonly FindingItem[] | undefined;
+  readonly store: ObservedStore | undefined;
+}
+
+export interface ObservedStore extends StoreReport {
+  /** The partitions that this broker leads, by the topic name in TopicTotals. */
+  readonly topics: readonly (TierSizes & { readonly topic: string })[];
 }
 
 export async function observe(sources: MetricSources): Promise<ObservedComponents> {
@@ -100,7 +109,18 @@ export async function observe(sources: MetricSources): Promise<ObservedComponent
     transactions,
     held,
     findings,
+    store: observeStore(context),
   };
+}
+
+function observeStore(context: BrokerContext): ObservedStore | undefined {
+  const report = storeReport(context, () => true);
+  if (report === undefined) return undefined;
+  const topics = [...Map.groupBy(context.partitions.all(), ({ load }) => load.totals.topic)].flatMap(([topic, partitions]) => {
+    const tiers = partitions.flatMap((partition) => tiersOf(context, partition) ?? []);
+    return tiers.length === 0 ? [] : { topic, ...sumOfTiers(tiers) };
+  });
+  return { ...report, topics };
 }
 
 async function endsElsewhere({ context, others }: MetricSources, topicId: TopicId): Promise<ReadonlyMap<number, number>> {

@@ -1,6 +1,7 @@
 /** Requests to other brokers, for work that only a partition's leader can do and for facts that only that broker knows. */
 import type { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId, ReplicaId } from '../../base/ids.ts';
+import type { PartitionTiers } from '../../contracts/tiers.ts';
 import type { OpenTransaction } from '../../coordinator/transaction/participant.ts';
 import type { PartitionRecovery } from '../../metadata/image.ts';
 import type { SettingType } from '../config/setting-type.ts';
@@ -84,7 +85,10 @@ export interface LedLog {
   readonly lastStableOffset: number;
   /** The oldest ones, oldest first. */
   readonly openTransactions: readonly OpenTransaction[];
+  /** Of both tiers. */
   readonly sizeBytes: number;
+  /** Set if the partition uses the store. */
+  readonly tiers?: PartitionTiers | undefined;
   readonly inSync: readonly number[];
   /** Undefined if the leader runs an older release. */
   readonly load: LedLoad | undefined;

@@ -539,7 +539,7 @@ export class Partition implements Participant {
   status(): PartitionStatus {
     const leaderEpoch = this.#checkLeader(0);
     const { logStartOffset, highWatermark } = this;
-    return { logStartOffset, highWatermark, sizeBytes: this.replica.log.sizeBytes, inSync: this.replica.inSync(), leaderEpoch };
+    return { logStartOffset, highWatermark, sizeBytes: this.tiered.totalBytes, inSync: this.replica.inSync(), leaderEpoch };
   }
 
   /** The partition refuses records if fewer replicas are in sync. 0 for a state machine's log, whose entries need only a majority. */

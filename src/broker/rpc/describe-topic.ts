@@ -58,7 +58,7 @@ function partitionToWire(description: PartitionDescription, image: MetadataImage
   });
 }
 
-function logToWire({ lastStableOffset, openTransactions, sizeBytes, inSync, load, segments }: LedLog) {
+function logToWire({ lastStableOffset, openTransactions, sizeBytes, inSync, load, tiers, segments }: LedLog) {
   return {
     lastStableOffset: BigInt(lastStableOffset),
     openTransactions: openTransactions.map(({ producerId, epoch, firstOffset, ageMs }) => ({
@@ -70,6 +70,7 @@ function logToWire({ lastStableOffset, openTransactions, sizeBytes, inSync, load
     sizeBytes: BigInt(sizeBytes),
     inSync: [...inSync],
     ...(load !== undefined && { load: loadToWire(load) }),
+    ...(tiers !== undefined && { tiers }),
     segments: segments.map(({ nextOffset, sizeBytes, maxTimestampMs }) =>
       create(SegmentDescriptionSchema, {
         nextOffset: BigInt(nextOffset),
@@ -128,6 +129,7 @@ function logFromWire(described: PartitionOnWire): LedLog {
     sizeBytes: Number(sizeBytes),
     inSync,
     load: load && loadFromWire(load),
+    tiers: described.tiers,
     segments: segments.map(({ nextOffset, sizeBytes, maxTimestampMs }) => ({
       nextOffset: Number(nextOffset),
       sizeBytes: Number(sizeBytes),

@@ -24,6 +24,7 @@ import {
   TopicReplicasSchema,
   UnlistedTroublesSchema,
 } from '../../gen/flotilla/v1/health_pb.ts';
+import { StoreReportSchema } from '../../gen/flotilla/v1/tiers_pb.ts';
 import { FEATURE_LEVEL, MIN_FEATURE_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { DiskSpaceLevel, RaftHost } from '../../raft/types.ts';
@@ -36,6 +37,7 @@ import type { BrokerContext } from '../operations/context.ts';
 import { flawsOf } from '../operations/health/flaws.ts';
 import { loadedTopics } from '../operations/health/led-load.ts';
 import { minInsyncOf, type ProblemKind, type ReplicaHealth, recoveredAlone, replicaHealth } from '../operations/health/replica-health.ts';
+import { storeReport } from '../operations/health/store.ts';
 import { type HeldPartition, heldPartitions } from '../operations/transactions/held-partitions.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
@@ -143,6 +145,9 @@ function addReplicas(response: HealthResponse, caller: Caller, { context, host }
   const visible = [...partitions.all()].filter(isVisible);
   response.loads = loadedTopics(visible, hotKeys).map(topicLoadToWire);
   response.heldPartitions = heldPartitions(visible).slice(0, MAX_HELD_PARTITIONS).map(heldToWire);
+  const store = storeReport(context, (topic) => authorizer.allows(caller, 'describe-topic', topic));
+  response.store =
+    store && create(StoreReportSchema, { ...store, problems: store.problems.map((each) => ({ ...each, named: [...each.named] })) });
   const topics = new Map<string, TopicReplicas>();
   const replicas = [...replicaHealth(context, host)].filter(isVisible);
   addProblems(response, replicas, context.metadata.image);

@@ -20,7 +20,7 @@ export function surveyHandlers(context: BrokerContext): [string, UnaryHandler][]
         starts: led.map(({ logStartOffset }) => logStartOffset),
         ends: led.map(({ highWatermark }) => highWatermark),
         lastStableOffsets: led.map(({ lastStableOffset }) => lastStableOffset),
-        sizeBytes: led.map(({ log }) => log.sizeBytes),
+        sizeBytes: led.map(({ tiered }) => tiered.totalBytes),
         producedBytes: rates.map(({ producedBytes }) => producedBytes),
         producedRecords: rates.map(({ producedRecords }) => producedRecords),
         fetchedBytes: rates.map(({ fetchedBytes }) => fetchedBytes),

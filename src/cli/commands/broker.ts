@@ -224,9 +224,9 @@ async function bytesOn(admin: Admin, cluster: ClusterDescription, ids: readonly 
   const worker = async (): Promise<void> => {
     for (let name = names.pop(); name !== undefined; name = names.pop()) {
       const topic = await admin.describeTopic(name, call).catch(unlessDeleted);
-      for (const { replicas, sizeBytes, error } of topic?.partitions ?? []) {
+      for (const { replicas, sizeBytes, tiers, error } of topic?.partitions ?? []) {
         if (held(replicas) === 0) continue;
-        if (error === undefined) bytes += sizeBytes * held(replicas);
+        if (error === undefined) bytes += (tiers?.localBytes ?? sizeBytes) * held(replicas);
         else unknown++;
       }
     }

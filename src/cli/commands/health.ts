@@ -10,10 +10,11 @@ import { createColors } from 'picocolors';
 import type { HealthReport, ReportedFinding } from '../../admin/flows/report.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { type Admin, type Client, type HealthStatus, UnreachableBrokerError } from '../../client/index.ts';
+import { STORE_FINDING_KINDS, type StoreHealth } from '../../contracts/tiers.ts';
 import { machineColumn } from '../cluster/brokers.ts';
 import { itemLines, severityMark } from '../cluster/findings.ts';
 import { withComponents } from '../connectors/health.ts';
-import { byteSize, count } from '../output/format.ts';
+import { byteSize, count, shortDuration } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
 
@@ -97,8 +98,13 @@ export class HealthPoller implements AsyncDisposable {
     this.#session = session;
   }
 
-  /** Throws only errors that a retry cannot fix. */
+  /** For those who wait. Throws only errors that a retry cannot fix. */
   async poll(): Promise<PollResult> {
+    const result = await this.#fetch();
+    return 'reason' in result ? result : withStoreAsNotices(result);
+  }
+
+  async #fetch(): Promise<PollResult> {
     try {
       return await (await this.admin()).clusterHealth(this.#session.call);
     } catch (error) {
@@ -114,7 +120,7 @@ export class HealthPoller implements AsyncDisposable {
 
   /** Those who wait use {@link poll}, because a failed component must not hold up the restart of a broker. */
   async pollWithComponents(): Promise<PollResult> {
-    const result = await this.poll().catch(adviseTeam);
+    const result = await this.#fetch().catch(adviseTeam);
     return result.status === 'unavailable' ? result : withComponents(result, await this.#connected(), this.#session);
   }
 
@@ -136,6 +142,16 @@ export class HealthPoller implements AsyncDisposable {
   }
 }
 
+/** A problem of the store must not hold up the restart of a broker, which may be what mends it. */
+function withStoreAsNotices(health: HealthReport): HealthReport {
+  const isOfStore = (finding: ReportedFinding) => STORE_FINDING_KINDS.some((kind) => kind === finding.kind);
+  if (!health.findings.some(isOfStore)) return health;
+  const others = health.findings.filter((finding) => !isOfStore(finding));
+  const notices = health.findings.filter(isOfStore).map((finding) => ({ ...finding, severity: 'notice' as const }));
+  const status = others.every(({ severity }) => severity === 'notice') ? 'healthy' : health.status;
+  return { ...health, status, findings: [...others, ...notices] };
+}
+
 function adviseTeam(error: unknown): never {
   if (!(error instanceof FlotillaError && error.code === 'CLUSTER_AUTHORIZATION_FAILED')) throw error;
   throw new FlotillaError(error.code, `${error.message} \`flotilla finding list\` shows your own components without it.`, { cause: error });
@@ -154,6 +170,7 @@ export function healthScreen(result: PollResult, colour: boolean): string {
   if ('reason' in result) return `${paint(bold(result.status))}: ${result.reason}\n  -> ${result.remedy}`;
   const { status, findings, brokers } = result;
   const lines = [`${paint(bold(status))}  ${summary(result)}`];
+  if (result.store !== undefined) lines.push(...storeLines(result.store));
   for (const finding of findings) lines.push('', ...findingLines(finding, colour));
   const machines = machineColumn(brokers);
   const rows = brokers.map(({ brokerId, machine, state, release, features, leaders, replicas, disk, controller }) => [
@@ -174,6 +191,16 @@ function summary({ clusterId, controllerId, featureLevel, partitions, topics, br
   const leads = controllerId === undefined ? 'the metadata quorum has no leader' : `broker ${controllerId} is the controller`;
   const size = `${count(brokers.length, 'broker')}, ${count(topics, 'topic')}, ${count(partitions.total, 'partition')}`;
   return `cluster ${clusterId}: ${size}; ${leads}; feature level ${featureLevel ?? 'not known'}`;
+}
+
+function storeLines({ url, localBytes, remoteBytes, pendingBytes, behindMs, backupIntervalMs, backupAgeMs }: StoreHealth): string[] {
+  const sizes = `${byteSize(localBytes)} on all disks, ${byteSize(remoteBytes)} in ${url ?? 'the store'}`;
+  const behind = behindMs === 0 ? '' : `, ${shortDuration(behindMs)} behind`;
+  const age = backupAgeMs === undefined ? 'none is known' : `${shortDuration(backupAgeMs)} old`;
+  return [
+    `tiers: ${sizes}; ${byteSize(pendingBytes)} to upload${behind}`,
+    `backup: ${backupIntervalMs === 0 ? 'off' : `${age}; the interval is ${shortDuration(backupIntervalMs)}`}`,
+  ];
 }
 
 function findingLines({ severity, message, remedy, count: all, named, items }: ReportedFinding, colour: boolean): string[] {

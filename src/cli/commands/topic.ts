@@ -89,6 +89,7 @@ export async function describeTopic(session: Session, name: string): Promise<voi
   ]);
   const head = ['PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'IN SYNC', 'START', 'HIGH WATERMARK', 'SIZE', 'IN', 'RECORDS IN', 'OUT'];
   await session.out.line(table([...head, 'LAST STABLE'], rows, session.colour));
+  await printTiers(session, topic.partitions);
   await printOpenTransactions(session, topic.partitions);
   await printHotKeys(session, topic.partitions);
   for (const { partition, recoveries } of topic.partitions) {
@@ -103,6 +104,22 @@ export async function describeTopic(session: Session, name: string): Promise<voi
     if (error !== undefined)
       session.note(`The offsets of partition ${partition} are unknown, because its leader did not answer: ${error.message}`);
   }
+}
+
+async function printTiers(session: Session, partitions: readonly PartitionInfo[]): Promise<void> {
+  const tiered = partitions.flatMap(({ partition, tiers }) => (tiers === undefined ? [] : { partition, ...tiers }));
+  if (tiered.length === 0) return;
+  const rows = tiered.map(({ partition, localStartOffset, remoteEndOffset, localBytes, remoteBytes, pendingBytes, behindMs }) => [
+    partition,
+    integerText(localStartOffset),
+    integerText(remoteEndOffset),
+    byteSize(localBytes),
+    byteSize(remoteBytes),
+    byteSize(pendingBytes),
+    behindMs === 0 ? '-' : shortDuration(behindMs),
+  ]);
+  const head = ['PARTITION', 'LOCAL START', 'UPLOADED TO', 'ON DISK', 'IN THE STORE', 'TO UPLOAD', 'BEHIND'];
+  await session.out.line(`\n${table(head, rows, session.colour)}`);
 }
 
 async function printOpenTransactions(session: Session, partitions: readonly PartitionInfo[]): Promise<void> {
@@ -149,6 +166,7 @@ function partitionJson(partition: PartitionInfo) {
     lastStableOffset: partition.lastStableOffset,
     openTransactions: partition.openTransactions,
     sizeBytes,
+    ...(partition.tiers !== undefined && { tiers: partition.tiers }),
     ...(load !== undefined && { load: loadJson(load) }),
     ...(recoveries.length > 0 && { recoveries }),
     ...(error !== undefined && { error: error.message }),
@@ -252,7 +270,9 @@ export async function deleteTopic(session: Session, name: string): Promise<void>
   await client.admin.deleteTopic(name, session.call);
   if (scheduled !== undefined) session.note(`This also deleted ${many(scheduled.schedules, 'schedule')} of ${name}.`);
   // Counts only partitions whose leader answered, and assumes that each replica is about as large as the leader's.
-  const bytes = partitions.reduce((sum, { sizeBytes = 0, replicas }) => sum + sizeBytes * replicas.length, 0);
+  const bytes = partitions.reduce((sum, { sizeBytes = 0, tiers, replicas }) => sum + (tiers?.localBytes ?? sizeBytes) * replicas.length, 0);
+  const remoteBytes = partitions.reduce((sum, { tiers }) => sum + (tiers?.remoteBytes ?? 0), 0);
+  if (remoteBytes > 0) session.note(`Its ${byteSize(remoteBytes)} in the store are deleted after flotilla.remote.delete.delay.ms.`);
   if (session.json) return void (await session.out.json({ name, deleted: true, bytes }));
   await session.out.line(`deleted ${name}: ${byteSize(bytes)} across all brokers, freed after log.segment.delete.delay.ms`);
 }

@@ -24,6 +24,7 @@ export interface SurveyedLog extends GroupPartition {
   /** The high watermark. */
   readonly end: number;
   readonly lastStableOffset: number;
+  /** Includes the records that are only in the store. */
   readonly sizeBytes: number;
   /** These three are per-second averages over about the last minute. */
   readonly producedBytes: number;

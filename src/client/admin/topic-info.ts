@@ -1,5 +1,6 @@
 import { hex } from '../../base/bytes.ts';
 import type { FlotillaError } from '../../base/errors.ts';
+import type { PartitionTiers } from '../../contracts/tiers.ts';
 import type { DescribeTopicResponse, TopicMetadata } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { ConfigEntry } from '../../gen/flotilla/v1/common_pb.ts';
 import { fromWire } from '../cluster/calls.ts';
@@ -36,7 +37,10 @@ export interface PartitionInfo extends TopicPartitionInfo {
   readonly lastStableOffset: number;
   /** Oldest first; 100 at most. */
   readonly openTransactions: readonly OpenTransactionInfo[];
+  /** Counts each record once, whether it is on disk, in the store or in both. */
   readonly sizeBytes: number;
+  /** Set if the partition uses the store, for tiered storage or for backups. */
+  readonly tiers?: PartitionTiers;
   /** The ids of the brokers whose log is in sync with the leader's. */
   readonly inSync: readonly number[];
   /** Undefined if the leader could not be reached, or runs a release that does not measure load. */
@@ -90,11 +94,16 @@ export function topicDescription(
       ageMs: Number(ageMs),
     })),
     sizeBytes: Number(each.sizeBytes),
+    ...(each.tiers !== undefined && { tiers: tiersOf(each.tiers) }),
     inSync: each.inSync,
     load: loadOf(each.load),
     error: each.error && fromWire(each.error),
   }));
   return { name, topicId: hex(topicId), partitions: described, configs: configsOf(configs) };
+}
+
+function tiersOf({ localBytes, remoteBytes, localStartOffset, remoteEndOffset, pendingBytes, behindMs }: PartitionTiers): PartitionTiers {
+  return { localBytes, remoteBytes, localStartOffset, remoteEndOffset, pendingBytes, behindMs };
 }
 
 export function configsOf(entries: readonly ConfigEntry[]): Readonly<{ [key: string]: string }> {

@@ -158,6 +158,7 @@ function reportOf(response: HealthResponse, clockMs: number): BrokerReport {
       recordsBehind: Number(recordsBehind),
     })),
     flaws: response.flaws.map(({ kind, detail }) => ({ kind, detail })),
+    store: response.store,
     limitedBy: response.limitedBy || undefined,
     exposedListeners: response.exposedListeners,
     certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, problem }) => ({

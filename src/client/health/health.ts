@@ -4,6 +4,7 @@
  */
 import { byMachine } from '../../base/failure-domains.ts';
 import { many } from '../../base/format-value.ts';
+import type { StoreHealth } from '../../contracts/tiers.ts';
 import { brokerFindings } from './brokers.ts';
 import { type Finding, type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
 import { flawFindings } from './flaws.ts';
@@ -13,6 +14,7 @@ import type { PartitionCounts, PartitionStatus } from './partitions.ts';
 import { replicaCountFindings } from './replica-counts.ts';
 import type { ClusterReport, ReplicaTroubleKind } from './reports.ts';
 import { securityFindings } from './security.ts';
+import { storeFindings, storeHealth } from './store.ts';
 import { transactionFindings } from './transactions.ts';
 import { type BrokerHealth, conditions, HealthView } from './view.ts';
 
@@ -33,6 +35,8 @@ export interface ClusterHealth {
   readonly brokers: readonly BrokerHealth[];
   readonly topics: number;
   readonly partitions: PartitionCounts;
+  /** Set if a broker has or needs a store for tiered storage and backups. */
+  readonly store?: StoreHealth;
 }
 
 export function assessHealth(report: ClusterReport): ClusterHealth {
@@ -46,6 +50,7 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     ...replicaCountFindings(view),
     ...securityFindings(view),
     ...flawFindings(view),
+    ...storeFindings(view),
     ...transactionFindings(view),
     ...loadFindings(view),
     ...moveFindings(view),
@@ -53,6 +58,7 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
   ];
   findings.sort((a, b) => severities.indexOf(a.severity) - severities.indexOf(b.severity));
   const worst = findings[0]?.severity ?? 'notice';
+  const store = storeHealth(view);
   return {
     status: worst === 'notice' ? 'healthy' : worst,
     clusterId: report.clusterId,
@@ -62,6 +68,7 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     brokers: report.brokers.map((broker) => view.brokerHealth(broker)),
     topics: report.topics.length,
     partitions: { ...view.partitions, whole: view.partitions.healthy, untold: view.partitions.unknown },
+    ...(store !== undefined && { store }),
   };
 }
 

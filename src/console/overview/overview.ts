@@ -16,6 +16,7 @@ import { Card, Page } from '../parts/layout.ts';
 import { Empty } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { Findings } from './findings.ts';
+import { StoreCard } from './store.ts';
 import { SummaryCards } from './summary-cards.ts';
 
 const topicColumns: readonly Column<TopicLoad>[] = [
@@ -37,6 +38,7 @@ export function OverviewPage() {
     h(SummaryCards, { health, findings, activity }),
     h(Findings, { ofCluster: health.data?.findings ?? [], ofComponents: findings.data?.findings ?? [] }),
     activity.data && figures(activity.data),
+    h(StoreCard, { store: health.data?.store }),
     health.data && h(Card, { title: 'Brokers' }, h(BrokerTable, { brokers: health.data.brokers })),
   );
 }

@@ -28,6 +28,8 @@ function safety({ status, partitions, brokers, findings }: ClusterHealth, single
   const whole = `${count(partitions.healthy)} of ${plural(partitions.total, 'partition')} ${partitions.total === 1 ? 'has' : 'have'} all replicas in sync.`;
   const detail = `${partitions.total === 0 ? 'There are no partitions yet.' : whole} ${up} of ${plural(brokers.length, 'broker')} up.`;
   if (status === 'unavailable') return { tone: 'bad', verdict: 'Some is unavailable', detail };
+  const lost = findings.find(({ kind }) => kind === 'objects-lost');
+  if (lost !== undefined) return { tone: 'bad', verdict: 'Some is unavailable', detail: lost.message };
   // A component that does not run puts no stored record at risk.
   const degraded = findings.filter(({ severity }) => severity === 'degraded');
   const isOnlyComponents = degraded.length > 0 && degraded.every(({ items }) => items !== undefined);

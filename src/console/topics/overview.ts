@@ -19,6 +19,7 @@ import { RegisterSchema } from '../schemas/register.ts';
 import { schemasOf } from '../schemas/registry.ts';
 import { typeNames } from '../schemas/schema-text.ts';
 import { type Partition, recordsIn, replicasOf, sum, type TopicProps } from './changes.ts';
+import { Tiers, tierStats } from './tiers.ts';
 
 const REFRESH_MS = 5_000;
 const HOT_KEYS = 5;
@@ -32,6 +33,7 @@ export function TopicOverview({ topic: loadedTopic }: TopicProps) {
   const stats = {
     Records: count(sum(partitions, (each) => recordsIn(each))),
     Size: bytes(sum(partitions, ({ sizeBytes }) => sizeBytes)),
+    ...tierStats(partitions),
     Partitions: count(partitions.length),
     Replicas: count(replicasOf(topic)),
   };
@@ -52,6 +54,7 @@ export function TopicOverview({ topic: loadedTopic }: TopicProps) {
         pageSize: 25,
       }),
     ),
+    h(Tiers, { topic }),
     h('div', { class: 'columns' }, h(Readers, { topic }), session().hasRegistry && h(Schemas, { topic })),
     h(HotKeys, { topic }),
   );

@@ -62,6 +62,15 @@ describe('cluster health', () => {
     expect(out.split('\n').length).toBeLessThan(20);
   });
 
+  it("shows the tiers and the backup's age", async () => {
+    const sizes = { localBytes: 3e9, remoteBytes: 2e12, pendingBytes: 5e6, behindMs: 7_000 };
+    cluster.health = [{ ...cluster.whole, store: { url: 's3://logs', ...sizes, backupIntervalMs: 60_000, backupAgeMs: 20_000 } }];
+    expect((await flotilla(['cluster', 'health'], { cluster })).out.split('\n').slice(1, 3)).toEqual([
+      'tiers: 3.0 GB on all disks, 2.0 TB in s3://logs; 5.0 MB to upload, 7 s behind',
+      'backup: 20 s old; the interval is 60 s',
+    ]);
+  });
+
   it('exits with 2 if the cluster is unavailable', async () => {
     cluster.health = [{ ...cluster.whole, status: 'unavailable', findings: [offline] }];
     expect(await flotilla(['cluster', 'health'], { cluster })).toMatchObject({ code: 2 });
@@ -265,6 +274,18 @@ describe('cluster roll', () => {
     const unwritable = { ...offline, kind: 'unwritable', message: '1 topic can take no records' };
     cluster.health = [{ ...cluster.whole, status: 'unavailable', findings: [unwritable] }];
     expect((await flotilla(['cluster', 'roll', '--command', command(), '--timeout', '1'], { cluster })).code).toBe(0);
+  });
+
+  it('is not blocked by the store, and neither is --wait', async () => {
+    follow();
+    const outage = { ...down, kind: 'store-unusable' };
+    const wait = () => flotilla(['cluster', 'health', '--wait', '--timeout', '1'], { cluster });
+    cluster.health = [{ ...cluster.whole, status: 'degraded', findings: [outage] }];
+    expect((await flotilla(['cluster', 'health'], { cluster })).code).toBe(1);
+    expect((await flotilla(['cluster', 'roll', '--command', command(), '--timeout', '1'], { cluster })).code).toBe(0);
+    expect((await wait()).code).toBe(0);
+    cluster.health = [{ ...cluster.whole, status: 'degraded', findings: [outage, down] }];
+    expect((await wait()).code).toBe(1);
   });
 
   it('starts only if the cluster is healthy', async () => {

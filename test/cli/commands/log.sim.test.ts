@@ -11,9 +11,10 @@ import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
 import { BatchAttribute, BatchField, readBatchHeader, stampMaxTimestamp, storedCrc } from '../../../src/record/batch.ts';
 import { initDirectory } from '../../../src/storage/directory/identity.ts';
+import { encodeRemoteTier } from '../../../src/storage/log/remote-tier.ts';
 import { openStorage } from '../../../src/storage/storage.ts';
 import { TransactionalLog } from '../../record/transactional-log.ts';
-import { A, chainOf, checksums, cleanBy, groupKey, REPLICA, write } from '../../storage/fixture.ts';
+import { A, chainOf, checksums, cleanBy, groupKey, nextEntry, REPLICA, write } from '../../storage/fixture.ts';
 import { flotilla } from '../command-line.ts';
 
 const topicId = 'a'.repeat(32);
@@ -254,4 +255,34 @@ describe('a log with transactions', () => {
     expect(out).toContain(`${name}: entry 1, at offset 0, is a control batch but not a transaction marker`);
     expect((await flotilla(['log', 'dump', directory, '--partition', name])).out).toContain('INVALID marker');
   });
+});
+
+it('tells the start of a tiered log from the start of its files', async () => {
+  const access = { disk: new NodeDisk(), path: directory, ...checksums, environment: nodeEnvironment, log: silentLogger };
+  const failed = (error: Error): void => expect.fail(error.message);
+  const storage = await openStorage({ ...access, settings: { walFileBytes: 1 << 20, walFiles: 2 }, failed });
+  const group = groupKey(2);
+  const { log } = await storage.openLog(group, { segmentBytes: 20_000 }, REPLICA);
+  log.snapshotSource = () => Uint8Array.of(1);
+  const batches = chainOf(30, { bytes: 2000 });
+  const end = batches.at(-1)!.nextOffset;
+  const payload = encodeRemoteTier({ localStartOffset: end - 1, endOffset: end, manifest: new Uint8Array(0) });
+  for (const entry of [...batches, nextEntry(batches.at(-1)!, { kind: EntryKind.remoteTier, payload })]) {
+    await storage.wal.append([{ ...write([entry], { hardState: { term: 1, vote: 0, commit: entry.index } }), group }]);
+    log.append([entry]);
+  }
+  // As retention does, because segments that are still being written stay.
+  const reclaimed = () => {
+    log.reclaimSoon();
+    return log.sizeBytes;
+  };
+  await expect.poll(reclaimed, { timeout: 20_000 }).toBeLessThan(30_000);
+  await storage.close();
+
+  const { name, logStartOffset, localStartOffset } = JSON.parse((await flotilla(['log', 'describe', directory, '--json'])).out).replicas[2];
+  expect([logStartOffset, localStartOffset > 0]).toEqual([0, true]);
+  const noted = { code: 0, err: expect.stringContaining(`the records before offset ${localStartOffset} are only in the bucket`) };
+  expect(await flotilla(['log', 'verify', directory])).toMatchObject(noted);
+  const out = expect.stringContaining(`remoteTier 17 bytes, uploaded below ${end}, local from ${end - 1}`);
+  expect(await flotilla(['log', 'dump', directory, '--partition', name])).toMatchObject({ ...noted, out });
 });

@@ -11,6 +11,7 @@ import { type Call, type CallLimits, type CallOptions, withCallTimeout } from '.
 import type { BrokerContext } from '../context.ts';
 import { failureOf } from '../failures.ts';
 import { loadOf } from '../health/led-load.ts';
+import { tiersOf } from '../health/tiers.ts';
 import type { ClusterContext, LedLog, PartitionDescription } from '../other-brokers.ts';
 import { withVisibleSettings } from './topic-names.ts';
 
@@ -107,6 +108,7 @@ async function describeLocal(
       lastStableOffset: partition.lastStableOffset,
       openTransactions: partition.openTransactions().slice(0, MAX_OPEN_TRANSACTIONS),
       load: loadOf(partition, partition.load.rates(), broker.hotKeys),
+      tiers: tiersOf(broker, partition),
       segments,
     };
     known = { ...known, leader: broker.config.nodeId, leaderEpoch: epoch, log };

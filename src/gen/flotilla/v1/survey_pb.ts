@@ -75,7 +75,7 @@ export type SurveyLogsResponse = Message<"flotilla.v1.SurveyLogsResponse"> & {
   lastStableOffsets: number[];
 
   /**
-   * The size of one replica.
+   * The size of one replica, with the records that are only in the store.
    *
    * @generated from field: repeated double size_bytes = 7;
    */

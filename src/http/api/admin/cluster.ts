@@ -6,6 +6,7 @@ import { endpoint } from '../endpoint.ts';
 import { findingItem } from './flow-shapes.ts';
 import { healthOf } from './health.ts';
 import * as s from './shapes.ts';
+import { storeHealth } from './tier-shapes.ts';
 
 const tag = 'Cluster';
 
@@ -64,6 +65,7 @@ export const clusterHealth = v.object({
     whole: s.deprecated(v.number(), 'healthy'),
     untold: s.deprecated(v.number(), 'unknown'),
   }),
+  store: s.noted(v.optional(storeHealth), 'Set if a broker has or needs a store.'),
 });
 
 export const features = v.object({

@@ -6,6 +6,7 @@ import { isInternal } from '../../../base/internal-topics.ts';
 import { type Admin, escapeKey, type PartitionInfo, type TopicInfo } from '../../../client/index.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
+import { partitionTiers } from './tier-shapes.ts';
 
 const tag = 'Topics';
 const input = { topic: v.string() };
@@ -57,7 +58,8 @@ const partitionDescription = v.object({
   highWatermark: v.number(),
   lastStableOffset: v.number(),
   openTransactions: v.array(openTransaction),
-  sizeBytes: v.number(),
+  sizeBytes: s.noted(v.number(), 'Counts each record once, whether it is on disk, in the store or in both.'),
+  tiers: s.noted(v.optional(partitionTiers), 'Set if the partition uses the store.'),
   inSync: s.numbers,
   load: s.noted(v.optional(load), 'Averages per second over about the last minute.'),
   error: s.noted(v.optional(s.failure), 'The leader did not answer, so offsets and sizes are not known.'),

@@ -17,7 +17,7 @@ const lag = {
 };
 const trend = s.noted(figures, 'The lag in seconds in the latest samples. Empty if there was no lag.');
 const load = {
-  sizeBytes: s.noted(v.number(), 'The size of one replica of each partition.'),
+  sizeBytes: s.noted(v.number(), 'The size of one replica of each partition, with the records that are only in the store.'),
   records: s.noted(v.number(), 'The number of offsets between the log starts and ends.'),
   producedBytes: s.noted(v.number(), 'This field and the next two are averages per second over about the last minute.'),
   producedRecords: v.number(),

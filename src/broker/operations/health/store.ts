@@ -1,0 +1,108 @@
+/** What health and metrics report about this broker's store and the backups. It makes no request to the store. */
+import { byteSize } from '../../../base/byte-size.ts';
+import { many } from '../../../base/format-value.ts';
+import { formatGroupName } from '../../../base/group-name.ts';
+import { type StoreFindingKind, type StoreReport, sumOfTiers } from '../../../contracts/tiers.ts';
+import type { BackupStatus } from '../../backup/status.ts';
+import type { BrokerConfig } from '../../config/config.ts';
+import type { Partition } from '../../partition/partition.ts';
+import type { BrokerContext } from '../context.ts';
+import { tiersOf } from './tiers.ts';
+
+const MAX_NAMED = 10;
+const MINUTE_MS = 60_000;
+const BEHIND_AFTER_MS = 5 * MINUTE_MS;
+/** A backup is late once it is this much older than its interval allows. A change of the controller takes less. */
+const LATE_SHARE = 0.5;
+const MIN_LATE_MS = MINUTE_MS;
+
+/** Only the first few of each kind are described. */
+type Problem = readonly [kind: StoreFindingKind, describe: () => string];
+type IsVisible = (topic: string) => boolean;
+
+/** Returns undefined if the broker has no store and needs none. */
+export function storeReport(broker: BrokerContext, isVisible: IsVisible): StoreReport | undefined {
+  const { url, backupIntervalMs } = broker.config.remote;
+  const partitions = [...broker.partitions.all()].filter(({ topic }) => isVisible(topic));
+  const backup = broker.backups?.status();
+  const problems = counted([
+    ...(url === undefined ? needsOfStore(broker.config, partitions) : storeProblems(broker, partitions)),
+    ...(backup === undefined ? [] : backupProblems(broker, backup, isVisible)),
+  ]);
+  if (url === undefined && problems.length === 0) return undefined;
+  return {
+    url,
+    ...sumOfTiers(partitions.flatMap((partition) => tiersOf(broker, partition) ?? [])),
+    localBytes: partitions.reduce((sum, { log }) => sum + log.sizeBytes, 0),
+    backupIntervalMs,
+    backupAgeMs: backup?.newest && Math.max(0, Math.round(broker.environment.wallMs() - backup.newest.timeMs)),
+    problems,
+  };
+}
+
+function* needsOfStore({ nodeId, remote }: BrokerConfig, partitions: readonly Partition[]): Generator<Problem> {
+  const unreadable = partitions.find(({ tiered }) => tiered.isPartlyRemote);
+  const tiered = partitions.find(({ tiering, compaction }) => tiering.isEnabled && !compaction.compacts);
+  const because = (reason: string): Problem => ['store-missing', () => `broker ${nodeId} (${reason})`];
+  if (unreadable !== undefined) yield because(`${formatGroupName(unreadable)} has records that are only in the store`);
+  else if (tiered !== undefined) yield because(`${tiered.topic} is tiered`);
+  else if (remote.backupIntervalMs > 0) yield because('backups are on');
+}
+
+function* storeProblems(broker: BrokerContext, partitions: readonly Partition[]): Generator<Problem> {
+  const { config, storeProbe, tiers } = broker;
+  const self = `broker ${config.nodeId}`;
+  if (storeProbe?.problem !== undefined) yield ['store-unusable', () => `${self}: ${storeProbe.problem}`];
+  if (config.remote.backupIntervalMs > 0 && isSecured(config) && !config.store.isEncrypted) yield ['backup-unencrypted', () => self];
+  const causes = new Set<string>();
+  for (const partition of partitions) {
+    const name = formatGroupName(partition);
+    const failure = tiers?.statusOf(partition)?.failure;
+    const { pendingBytes = 0, behindMs = 0 } = tiersOf(broker, partition) ?? {};
+    if (failure !== undefined) {
+      const cause = causes.has(failure) ? '' : `: ${failure}`;
+      causes.add(failure);
+      yield ['uploads-failing', () => name + cause];
+    } else if (behindMs >= BEHIND_AFTER_MS) {
+      yield ['uploads-behind', () => `${name} (${byteSize(pendingBytes)}, ${many(Math.floor(behindMs / MINUTE_MS), 'minute')})`];
+    }
+    yield* lostObjects(partition, `${name} on ${self}`);
+  }
+}
+
+function* lostObjects({ log, tiered }: Partition, replica: string): Generator<Problem> {
+  if (log.remote === undefined) return;
+  const lost = tiered.damage.from(log.logStartOffset).sort((one, other) => one.baseOffset - other.baseOffset);
+  const [first] = lost;
+  if (first === undefined) return;
+  const offsets = `from offset ${first.baseOffset} to before ${Math.max(...lost.map(({ nextOffset }) => nextOffset))}`;
+  yield ['objects-lost', () => `${replica} (${many(lost.length, 'object')}, ${offsets}): ${first.message}`];
+}
+
+function* backupProblems({ config, environment }: BrokerContext, status: BackupStatus, isVisible: IsVisible): Generator<Problem> {
+  const { newest, onSinceMs, failure } = status;
+  const { backupIntervalMs } = config.remote;
+  const overdueMs = environment.wallMs() - (newest?.timeMs ?? onSinceMs) - backupIntervalMs;
+  if (overdueMs > Math.max(MIN_LATE_MS, backupIntervalMs * LATE_SHARE))
+    yield ['backup-late', () => (newest ? `the newest is from ${timeText(newest.timeMs)}` : `none since ${timeText(onSinceMs)}`)];
+  if (failure !== undefined) yield ['backup-failing', () => failure];
+  for (const stale of newest?.stale.filter(({ topic }) => isVisible(topic)) ?? []) {
+    const { isAbsent, sinceMs, reason } = stale;
+    yield ['backup-stale', () => `${formatGroupName(stale)} (${isAbsent ? 'absent since' : 'as of'} ${timeText(sinceMs)}): ${reason}`];
+  }
+}
+
+function isSecured({ security }: BrokerConfig): boolean {
+  return security.hasAuthorizer || [...security.listeners.values()].some(({ protocol }) => protocol !== 'PLAINTEXT');
+}
+
+function timeText(ms: number): string {
+  return new Date(ms).toISOString();
+}
+
+function counted(problems: readonly Problem[]): StoreReport['problems'] {
+  return Array.from(
+    Map.groupBy(problems, ([kind]) => kind),
+    ([kind, all]) => ({ kind, count: all.length, named: all.slice(0, MAX_NAMED).map(([, describe]) => describe()) }),
+  );
+}

@@ -1,0 +1,114 @@
+/** The state of the store and of backups, and the findings about them. Each broker finds its own problems, and this adds them up. */
+import { byteSize } from '../../base/byte-size.ts';
+import { many, printable } from '../../base/format-value.ts';
+import { STORE_FINDING_KINDS, type StoreFindingKind, type StoreHealth, type StoreReport, sumOfTiers } from '../../contracts/tiers.ts';
+import { type Finding, MAX_NAMED } from './findings.ts';
+import type { HealthView } from './view.ts';
+
+/** Returns undefined if no broker has or needs a store. */
+export function storeHealth({ reports }: HealthView): StoreHealth | undefined {
+  const stores = [...reports.values()].flatMap(({ store }) => store ?? []);
+  if (stores.length === 0) return undefined;
+  const ages = stores.flatMap(({ backupAgeMs }) => backupAgeMs ?? []);
+  return {
+    url: stores.find(({ url }) => url !== undefined)?.url,
+    ...sumOfTiers(stores),
+    backupIntervalMs: Math.max(...stores.map(({ backupIntervalMs }) => backupIntervalMs)),
+    // A deposed controller may still report an older backup.
+    backupAgeMs: ages.length === 0 ? undefined : Math.min(...ages),
+  };
+}
+
+export function storeFindings(view: HealthView): Finding[] {
+  return STORE_FINDING_KINDS.flatMap((kind) => {
+    const problems = problemsOf(view, kind);
+    if (problems.length === 0) return [];
+    const count = problems.reduce((sum, problem) => sum + problem.count, 0);
+    const named = problems.flatMap((problem) => problem.named).slice(0, MAX_NAMED);
+    return { kind, ...texts[kind](count, view), count, named: named.map(printable) };
+  });
+}
+
+function problemsOf(view: HealthView, kind: StoreFindingKind) {
+  const reported = [...view.reports.values()].flatMap(({ store }) => store?.problems ?? []);
+  return [...reported, ...idleController(view)].filter((problem) => problem.kind === kind);
+}
+
+/** Only the controller makes backups, and it cannot know that the files of other brokers ask for them. */
+function idleController({ reports, controllerId = 0 }: HealthView): StoreReport['problems'] {
+  const controller = reports.get(controllerId);
+  if (controller === undefined || controller.store?.backupIntervalMs) return [];
+  const isAsked = [...reports.values()].some(
+    ({ store, metadataIndex }) => store?.backupIntervalMs && metadataIndex === controller.metadataIndex,
+  );
+  const cause = `backups are off on broker ${controllerId}, the controller: set flotilla.backup.interval.ms there too`;
+  return isAsked ? [{ kind: 'backup-late', count: 1, named: [cause] }] : [];
+}
+
+type Text = (count: number, view: HealthView) => Pick<Finding, 'severity' | 'message' | 'remedy'>;
+
+const texts: Readonly<Record<StoreFindingKind, Text>> = {
+  'store-missing': (count) => ({
+    severity: 'degraded',
+    message: `${many(count, 'broker')} without a store can neither upload records nor read those in the store.`,
+    remedy: 'Set the same flotilla.remote.storage.url on all brokers and controllers, and restart those that lack it.',
+  }),
+  'store-unusable': (count) => ({
+    severity: 'degraded',
+    message: `The store fails or is not shared, according to ${many(count, 'broker')}.`,
+    remedy: 'Fix the named cause. The brokers keep trying, and records stay on the disks meanwhile.',
+  }),
+  'objects-lost': (count) => ({
+    severity: 'degraded',
+    message: `${many(count, 'replica')} found objects in the store missing or damaged. Readers stop at those records.`,
+    remedy:
+      "Put the objects back, from the bucket's older versions or from a copy. Or give up those records and all before them, with `flotilla topic delete-records TOPIC --partition N --before OFFSET`.",
+  }),
+  'uploads-failing': (count, view) => ({
+    severity: 'degraded',
+    message: `Uploads, deletions or audits in the store fail for ${many(count, 'partition')}. ${backlogText(view)}`,
+    remedy: 'Fix the named cause before the disks fill. The brokers keep trying, and producers go on meanwhile.',
+  }),
+  // It begins as a notice, because a topic that is newly tiered may take days to upload.
+  'uploads-behind': (count, view) => ({
+    severity: isBacklogLarge(view) ? 'degraded' : 'notice',
+    message: `The uploads of ${many(count, 'partition')} are behind. ${backlogText(view)}`,
+    remedy:
+      'Unless the backlog shrinks, raise remote.log.manager.copier.thread.pool.size or remote.log.manager.copy.max.bytes.per.second, and check the link to the store.',
+  }),
+  'backup-late': () => ({
+    severity: 'degraded',
+    message: 'The cluster has no backup as recent as flotilla.backup.interval.ms asks for.',
+    remedy:
+      'Fix any named cause and the other findings first. Otherwise a backup takes longer than its interval: raise that, or speed up the uploads.',
+  }),
+  // One attempt may fail whenever a leader changes.
+  'backup-failing': (_, view) => ({
+    severity: problemsOf(view, 'backup-late').length > 0 ? 'degraded' : 'notice',
+    message: 'The last attempt to make a backup, or to delete old ones, has failed.',
+    remedy: 'The controller tries again. If this stays, fix the named cause.',
+  }),
+  'backup-stale': (count) => ({
+    severity: 'degraded',
+    message: `The newest backup has an older state, or nothing, of ${many(count, 'partition')}.`,
+    remedy: 'Fix the named cause, which is usually a missing leader. The next backup then has them.',
+  }),
+  'backup-unencrypted': () => ({
+    severity: 'notice',
+    message: "Backups are not encrypted, so whoever can read the store gets all records, users' credentials and connectors' passwords.",
+    remedy: 'Set flotilla.remote.storage.encryption.keys on all brokers, and keep a copy of the key outside the cluster.',
+  }),
+};
+
+function backlogText(view: HealthView): string {
+  const pending = `${byteSize(storeHealth(view)?.pendingBytes ?? 0)} are not uploaded yet`;
+  const free = [...view.reports.values()].flatMap(({ disk }) => disk?.freeBytes ?? []);
+  return free.length === 0 ? `${pending}.` : `${pending}, and the fullest disk has ${byteSize(Math.min(...free))} free.`;
+}
+
+/** Whether a disk would be full if the backlog doubled. A broker also holds the backlog of the partitions that it follows. */
+function isBacklogLarge({ reports, mostReplicas }: HealthView): boolean {
+  return [...reports.values()].some(
+    ({ store, disk }) => store && disk && store.pendingBytes * mostReplicas > disk.freeBytes - disk.watermarkBytes,
+  );
+}

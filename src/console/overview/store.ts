@@ -1,0 +1,19 @@
+/** The card with the size of each tier, the uploads' backlog and the backup's age. */
+import { h } from 'preact';
+import type { ClusterHealth } from '../../http/api/admin/cluster.ts';
+import { bytes, duration } from '../parts/format.ts';
+import { Card, Stats } from '../parts/layout.ts';
+
+export function StoreCard({ store }: Pick<ClusterHealth, 'store'>) {
+  if (store === undefined) return null;
+  const { url, localBytes, remoteBytes, pendingBytes, behindMs, backupIntervalMs, backupAgeMs } = store;
+  const backup = backupAgeMs === undefined ? 'None known' : `${duration(backupAgeMs)} old`;
+  const stats = {
+    'On all disks': bytes(localBytes),
+    'In the store': bytes(remoteBytes),
+    'To upload': bytes(pendingBytes),
+    Uploads: behindMs === 0 ? 'On time' : `${duration(behindMs)} behind`,
+    Backup: backupIntervalMs === 0 ? 'Off' : backup,
+  };
+  return h(Card, { title: 'Tiers and backup' }, h(Stats, { stats }), url && h('p', { class: 'muted' }, h('code', null, url)));
+}

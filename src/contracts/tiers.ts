@@ -1,0 +1,63 @@
+/** What brokers report about tiered storage and backups. */
+
+/** The size of each tier, and how far the uploads are behind. */
+export interface TierSizes {
+  /** The bytes on disk. */
+  readonly localBytes: number;
+  /** The bytes of records in the store. Some of them may be on the disks too. */
+  readonly remoteBytes: number;
+  /** About how many bytes are not uploaded yet. */
+  readonly pendingBytes: number;
+  /** About how many milliseconds the slowest upload is overdue. It is 0 while records only wait for their object to fill. */
+  readonly behindMs: number;
+}
+
+/** Where a partition's records are. `localBytes` counts the leader's replica. */
+export interface PartitionTiers extends TierSizes {
+  /** The records before this offset are only in the store. */
+  readonly localStartOffset: number;
+  /** The first offset that is not uploaded. */
+  readonly remoteEndOffset: number;
+}
+
+/** The store and the backups. The sizes cover the topics that the caller may describe, and `localBytes` counts every replica. */
+export interface StoreHealth extends TierSizes {
+  /** Undefined if a store is needed, and none is configured. */
+  readonly url?: string | undefined;
+  /** 0 if backups are off. */
+  readonly backupIntervalMs: number;
+  /** The age of the newest backup. Undefined if none is known. Only the active controller knows it. */
+  readonly backupAgeMs?: number | undefined;
+}
+
+/** One broker's part of {@link StoreHealth}. */
+export interface StoreReport extends StoreHealth {
+  /** At most one for each kind of finding, with the first 10 items that it affects. */
+  readonly problems: readonly { readonly kind: string; readonly count: number; readonly named: readonly string[] }[];
+}
+
+export const STORE_FINDING_KINDS = [
+  'store-missing',
+  'store-unusable',
+  'objects-lost',
+  'uploads-failing',
+  'uploads-behind',
+  'backup-late',
+  'backup-failing',
+  'backup-stale',
+  'backup-unencrypted',
+] as const;
+
+export type StoreFindingKind = (typeof STORE_FINDING_KINDS)[number];
+
+/** Adds the bytes up, and takes the longest delay. */
+export function sumOfTiers(parts: Iterable<TierSizes>): TierSizes {
+  const sum = { localBytes: 0, remoteBytes: 0, pendingBytes: 0, behindMs: 0 };
+  for (const { localBytes, remoteBytes, pendingBytes, behindMs } of parts) {
+    sum.localBytes += localBytes;
+    sum.remoteBytes += remoteBytes;
+    sum.pendingBytes += pendingBytes;
+    sum.behindMs = Math.max(sum.behindMs, behindMs);
+  }
+  return sum;
+}
