@@ -4,6 +4,7 @@ import { Command, CommanderError } from 'commander';
 import { RELEASE } from '../base/release.ts';
 import type { Flags } from './access/settings.ts';
 import { defineAccessOptions } from './arguments/access-options.ts';
+import { defineBackups } from './arguments/backup-commands.ts';
 import { type Choose, examples, type Run } from './arguments/choose.ts';
 import { defineBalance, defineCluster, defineFeature, defineFinding } from './arguments/cluster-commands.ts';
 import { defineConnect, defineWorker } from './arguments/connect-commands.ts';
@@ -95,6 +96,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineQueue(program, choose);
   defineSchedule(program, choose);
   defineTransactions(program, choose);
+  defineBackups(program, choose);
   defineSchema(program, choose);
   defineConnect(program, choose);
   defineStreams(program, choose);

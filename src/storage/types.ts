@@ -6,7 +6,7 @@
 import type { DirectoryId, GroupKey, ReplicaId } from '../base/ids.ts';
 import type { LatencyHistogram } from '../base/latency-histogram.ts';
 import type { Entry } from '../raft/core/entry.ts';
-import type { Configuration, HardState, InitialLog } from '../raft/core/types.ts';
+import type { Configuration, HardState, InitialLog, LogPosition } from '../raft/core/types.ts';
 import type { Damage } from './inspection/log.ts';
 import type { RemoteTier } from './log/remote-tier.ts';
 import type { LogTerm } from './log/terms.ts';
@@ -84,6 +84,7 @@ export interface PartitionLog {
   readonly localStartOffset: number;
   /** The size of the record batches that were appended since the log was opened. */
   readonly appendedBytes: number;
+  readonly last: LogPosition;
   readonly lastIndex: number;
   readonly nextOffset: number;
   /**

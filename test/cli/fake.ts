@@ -16,6 +16,7 @@ import type {
   Consumer,
   ConsumerOptions,
   ConsumerRecord,
+  CreatedBackup,
   DescribedConfig,
   DescribedConfigSource,
   GroupAdmin,
@@ -82,6 +83,7 @@ export class FakeCluster {
   readonly consumerGroups = new Map<string, GroupDescription>();
   plans: RecoveryPlan[] = [];
   readonly recovered = new Map<string, PartitionRecovery[]>();
+  backup: CreatedBackup = { clusterId: 'c1', id: 'b1', timeMs: 0, staleCount: 0, stale: [] };
   scrubs: BrokerScrub[] = [];
   readonly whole: ClusterHealth = healthy();
   /** The results of successive health checks. The last one repeats. */
@@ -499,6 +501,7 @@ export class FakeCluster {
         if (group === undefined) throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `Topic '${name.split('/')[0]}' does not exist.`);
         return group;
       },
+      createBackup: async () => this.backup,
       scrub: async ({ now }) => {
         const { scrubs } = this;
         // The pass starts shortly after it is requested.

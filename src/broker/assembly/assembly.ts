@@ -5,6 +5,7 @@ import type { Logins } from '../access/logins/logins.ts';
 import type { Readiness } from '../membership/readiness.ts';
 import type { ObservedComponents } from '../metrics/observation.ts';
 import type { BrokerOperations } from '../operations/broker-operations.ts';
+import { assembleBackups } from './backups.ts';
 import { type AssemblyOptions, openAssemblyContext } from './context.ts';
 import { assembleMembership } from './membership.ts';
 import { assemblePartitions } from './partitions.ts';
@@ -43,6 +44,7 @@ export async function assemble(options: AssemblyOptions): Promise<Assembly> {
   serveHealth(components, readiness);
   followSettings(components);
   addParts(components);
+  assembleBackups(components);
   await parts.start();
   return {
     ...components,

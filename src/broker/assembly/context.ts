@@ -1,5 +1,6 @@
 /** The foundation for the rest of a broker: storage, metadata, current settings and Raft. */
 
+import { DecisionHold } from '../../base/decision-hold.ts';
 import type { StateStore } from '../../base/environment.ts';
 import { type FlotillaError, messageOf } from '../../base/errors.ts';
 import type { BrokerId, GroupKey, ReplicaId } from '../../base/ids.ts';
@@ -63,6 +64,7 @@ export interface AssemblyContext extends AssemblyOptions {
   readonly store: StateStore;
   readonly transport: ServedTransport;
   readonly host: RaftHost;
+  readonly decisionHold: DecisionHold;
   readonly fatal: (error: unknown) => void;
 }
 
@@ -109,7 +111,22 @@ export async function openAssemblyContext(assembly: AssemblyOptions): Promise<As
   });
   parts.add('raft', host);
   followPeers(host, metadata, localBroker, cluster);
-  return { ...assembly, moduleListeners, localBroker, identifyAt, dynamic, raft, storage, outdated, store, transport, host, fatal };
+  const decisionHold = new DecisionHold(environment);
+  return {
+    ...assembly,
+    decisionHold,
+    moduleListeners,
+    localBroker,
+    identifyAt,
+    dynamic,
+    raft,
+    storage,
+    outdated,
+    store,
+    transport,
+    host,
+    fatal,
+  };
 }
 
 /** Opens the data directory's storage, after checking that this process may act as its broker. */

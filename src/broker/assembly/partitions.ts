@@ -103,7 +103,7 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   moduleListeners.quarantined = (group, replicaId) => assignedReplicas.quarantined(group, replicaId);
   const queueLimits = new LimitOperations({ broker, coordinators, others, host: (): QueueHost => queues });
   const queues = assembleQueues(assemblyContext, { broker, others }, settingsOf, queueLimits);
-  const schedules = assembleSchedules({ broker, others });
+  const schedules = assembleSchedules({ broker, others }, assemblyContext.decisionHold);
   return { broker, others, clock, coordinators, diskMonitor, queues, queueLimits, schedules, ...transactions };
 }
 

@@ -12,7 +12,7 @@ import { PermitClients } from '../queues/limits/permit-clients.ts';
 import type { AssemblyContext } from './context.ts';
 
 export function assembleQueues(
-  { options }: AssemblyContext,
+  { options, decisionHold }: AssemblyContext,
   cluster: DeadLetterContext,
   settingsOf: (groupId: string) => QueueSettings,
   limits: LimitOperations,
@@ -20,6 +20,7 @@ export function assembleQueues(
   const { environment, crc32c, log, compute } = options;
   const context: BrokerQueueContext = {
     environment,
+    decisionHold,
     crc32c,
     log,
     settingsOf,

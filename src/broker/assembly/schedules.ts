@@ -1,13 +1,15 @@
 /** Assembles the schedules of the topics whose partition 0 this broker leads. */
+import type { DecisionHold } from '../../base/decision-hold.ts';
 import { failureOf } from '../operations/failures.ts';
 import { checkRecord, ownerProblem } from '../operations/schedules/checks.ts';
 import { callLeader, leaderEpochOf, type TicksContext } from '../operations/schedules/ticks.ts';
 import { ScheduleHost } from '../schedules/host.ts';
 
-export function assembleSchedules(cluster: TicksContext): ScheduleHost {
+export function assembleSchedules(cluster: TicksContext, decisionHold: DecisionHold): ScheduleHost {
   const { broker } = cluster;
   return new ScheduleHost({
     environment: broker.environment,
+    decisionHold,
     crc32c: broker.crc32c,
     clock: broker.steadyClock,
     quotas: broker.quotas,

@@ -23,6 +23,7 @@ import { DelegationTokens } from '../operations/security/delegation-tokens.ts';
 import { awaitsInitialUsers } from '../operations/security/initial-users.ts';
 import { TransactionOperations } from '../operations/transactions/transactions.ts';
 import { adminHandlers } from '../rpc/admin.ts';
+import { createBackupHandler } from '../rpc/backups.ts';
 import { describeConfigsHandler } from '../rpc/describe-configs.ts';
 import { fetchHandler } from '../rpc/fetch-stream.ts';
 import { flowHandlers } from '../rpc/flows.ts';
@@ -168,6 +169,7 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
     listOffsetsHandler(context),
     ...surveyHandlers(context),
     scrubHandler(context, upkeep.scrubber, host),
+    createBackupHandler(quorum, hosted.others.callBackupPeer),
     describeConfigsHandler(hosted, dynamic),
     ...adminHandlers({ ...hosted, ...quorum, host }),
     ...securityHandlers(security.context),

@@ -20,7 +20,7 @@ export interface TransactionComponents {
 }
 
 export function assembleTransactions(
-  { options, metadata, dynamic, fatal }: AssemblyContext,
+  { options, metadata, dynamic, decisionHold, fatal }: AssemblyContext,
   components: {
     readonly partitions: Partitions;
     readonly groups: GroupCoordinators;
@@ -38,6 +38,7 @@ export function assembleTransactions(
     environment,
     log,
     clock,
+    hold: decisionHold,
     failed: fatal,
     checksum: (payload) => crc32(payload),
     config: () => dynamic.now.transactions,

@@ -47,7 +47,7 @@ export interface PartitionEntry extends PartitionId, LogPosition {
   readonly logStartOffset: number;
   /** The extents have the records from here to `nextOffset`, and the remote tier those before. */
   readonly localFrom: number;
-  /** The extents were compacted below this offset. */
+  /** The extents were compacted below this offset. From there on they have every offset. */
   readonly cleanedTo: number;
   readonly history: Place;
   readonly state: readonly Place[];

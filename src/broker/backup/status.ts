@@ -1,4 +1,7 @@
 /** What the active controller knows about the cluster's backups. Times are in milliseconds since the epoch. */
+import { idOf } from './format.ts';
+import type { StoredBackup } from './stored.ts';
+
 export interface BackupStatus {
   /** Since when this controller has been making backups. */
   readonly onSinceMs: number;
@@ -26,4 +29,17 @@ export interface StaleSummary {
   readonly isAbsent: boolean;
   /** A sentence. */
   readonly reason: string;
+}
+
+export function summaryOf({ id, root, image, entries }: StoredBackup): BackupSummary {
+  const stale = root.stale.map(({ topicId, ...rest }) => ({
+    topic: image.topics.get(topicId)?.name ?? topicId,
+    ...rest,
+    isAbsent: !entries.has(idOf({ topicId, ...rest })),
+  }));
+  return { id, timeMs: root.timeMs, oldestStaleMs: oldestStaleMs(stale), stale };
+}
+
+export function oldestStaleMs(stale: readonly { readonly sinceMs: number }[]): number | undefined {
+  return stale.length === 0 ? undefined : stale.reduce((oldest, { sinceMs }) => Math.min(oldest, sinceMs), Number.POSITIVE_INFINITY);
 }

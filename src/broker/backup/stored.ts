@@ -70,7 +70,7 @@ export class StoredBackup {
   readonly id: string;
   readonly root: Root;
   readonly image: MetadataImage;
-  /** By {@link idOf}. A partition of the image without an entry is stale, or else was created during the cut and counts as empty. */
+  /** By {@link idOf}. A partition of the image without an entry is stale. */
   readonly entries: ReadonlyMap<string, PartitionEntry>;
   /** By {@link idOf}. */
   readonly stale: ReadonlyMap<string, StalePartition>;

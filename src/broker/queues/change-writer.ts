@@ -1,4 +1,5 @@
 /** Writes the changes of a partition's queues to its log. The changes of one turn share an entry, whichever group or worker made them. */
+import type { DecisionHold } from '../../base/decision-hold.ts';
 import type { Scheduler } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { QueueChange } from '../../queue/changes.ts';
@@ -22,6 +23,7 @@ interface Draft {
 export class ChangeWriter {
   readonly #partition: Partition;
   readonly #scheduler: Scheduler;
+  readonly #hold: DecisionHold;
   readonly #term: number;
   /** The entries that are not proposed yet, in order. */
   readonly #drafts: Draft[] = [];
@@ -30,9 +32,10 @@ export class ChangeWriter {
   #closed: FlotillaError | undefined;
 
   /** It writes only in the partition's current term. */
-  constructor(partition: Partition, scheduler: Scheduler) {
+  constructor(partition: Partition, scheduler: Scheduler, hold: DecisionHold) {
     this.#partition = partition;
     this.#scheduler = scheduler;
+    this.#hold = hold;
     this.#term = partition.leaderEpoch;
   }
 
@@ -76,6 +79,7 @@ export class ChangeWriter {
   }
 
   #propose(): void {
+    if (this.#hold.postpones(() => this.#propose())) return;
     const { replica, state } = this.#partition;
     for (let draft = this.#drafts[0]; draft !== undefined; draft = this.#drafts[0]) {
       const index = this.#leads ? this.#tried(() => proposeChanges(replica, (draft as Draft).changes)) : undefined;

@@ -1,6 +1,7 @@
 /** What the queues of a partition's leader share. */
 
 import type { Cryptography } from '../../base/cryptography.ts';
+import type { DecisionHold } from '../../base/decision-hold.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { QueueSettings } from '../config/queue-settings.ts';
@@ -36,6 +37,7 @@ export interface DeadLetterRoute {
 /** What all queues of a broker share. */
 export interface BrokerQueueContext {
   readonly environment: Environment;
+  readonly decisionHold: DecisionHold;
   readonly clock: SteadyClock;
   readonly crc32c: Crc32c;
   readonly cryptography: Cryptography;

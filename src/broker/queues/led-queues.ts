@@ -32,7 +32,10 @@ export class LedQueues {
   /** The partition's state must be current. */
   constructor(shared: BrokerQueueContext, partition: Partition, cache: BatchCache, onClosed: () => void) {
     const { leaderEpoch, state } = partition;
-    const [writer, batches] = [new ChangeWriter(partition, shared.environment), new PartitionBatches(partition, cache)];
+    const [writer, batches] = [
+      new ChangeWriter(partition, shared.environment, shared.decisionHold),
+      new PartitionBatches(partition, cache),
+    ];
     const context = { ...shared, partition, writer, batches };
     this.#context = { ...context, ids: new IdChecker(context, () => this.advanced()) };
     this.#onClosed = onClosed;

@@ -8,6 +8,7 @@ import type { DescMethod, DescService } from '@bufbuild/protobuf';
 import type { Clock } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
+import { BackupPeers, Backups } from '../../gen/flotilla/v1/backup_pb.ts';
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { Controller } from '../../gen/flotilla/v1/controller_pb.ts';
 import { Data } from '../../gen/flotilla/v1/data_pb.ts';
@@ -36,10 +37,12 @@ const services: readonly DescService[] = [
   Schemas,
   Admin,
   Security,
+  Backups,
   Controller,
   Raft,
   TransactionPeers,
   SchemaPeers,
+  BackupPeers,
   QueuePeers,
   SchedulePeers,
 ];
@@ -50,6 +53,7 @@ export const isBetweenBrokers = ({ parent }: DescMethod) =>
   parent === Controller ||
   parent === TransactionPeers ||
   parent === SchemaPeers ||
+  parent === BackupPeers ||
   parent === QueuePeers ||
   parent === SchedulePeers;
 

@@ -25,6 +25,7 @@ import {
 import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import { SchedulePeers, TicksRequestSchema } from '../../gen/flotilla/v1/schedule_pb.ts';
 import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
+import type { CallPeer } from '../backup/context.ts';
 import type { CallLimits } from '../operations/call.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import type { CommandContext } from '../operations/queues/commands.ts';
@@ -157,6 +158,11 @@ export class BrokerChannels implements OtherBrokers {
     const method = SchedulePeers.method[append === undefined ? 'fenceTicks' : 'appendTicks'];
     return (await this.#forward(broker, limits, (channel, options) => channel.unary(method, request, options))).isAppended;
   };
+
+  callBackupPeer: CallPeer = (broker, method, request, limits) =>
+    this.#forward(broker, limits, (channel, options) =>
+      channel.unary(method, create<(typeof method)['input']>(method.input, request), options),
+    );
 
   /** Forwards a request to another broker. */
   async #forward<A extends { readonly error?: WireError | undefined }>(

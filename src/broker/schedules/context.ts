@@ -1,4 +1,5 @@
 /** What the schedules of a broker share, and how they reach the rest of it. */
+import type { DecisionHold } from '../../base/decision-hold.ts';
 import type { Environment } from '../../base/environment.ts';
 import type { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
@@ -20,6 +21,7 @@ export interface TicksCall {
 
 export interface ScheduleContext {
   readonly environment: Environment;
+  readonly decisionHold: DecisionHold;
   readonly crc32c: Crc32c;
   readonly clock: SteadyClock;
   readonly quotas: Quotas;

@@ -66,7 +66,7 @@ export class Scheduler {
     this.#term = home.leaderEpoch;
     this.#onClosed = onClosed;
     this.#countedSkips = this.table.skips.count;
-    this.#writer = new ChangeWriter(home, context.environment);
+    this.#writer = new ChangeWriter(home, context.environment, context.decisionHold);
     this.#quotas = new OwnerQuotas(context);
     this.#sender = new TickSender({
       context,

@@ -1,4 +1,5 @@
 /** The transaction coordinators on this broker, and the topic that holds their logs. */
+import type { DecisionHold } from '../../base/decision-hold.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
@@ -26,6 +27,7 @@ export interface TransactionCoordinatorsOptions {
   /** Read on each use. */
   readonly config: () => TransactionConfig;
   readonly writeMarker: WriteMarker;
+  readonly hold: DecisionHold;
   readonly failed: (error: Error) => void;
 }
 
@@ -41,11 +43,11 @@ export interface TransactionCounts {
 export class TransactionCoordinators extends ExpiringHost<TransactionCoordinator> {
   readonly #ended: Record<'commit' | AbortCause, number>;
 
-  constructor({ metadata, environment, log, clock, checksum, config, writeMarker, failed }: TransactionCoordinatorsOptions) {
+  constructor({ metadata, environment, log, clock, checksum, config, writeMarker, hold, failed }: TransactionCoordinatorsOptions) {
     const counts = { commit: 0, producer: 0, timeout: 0, fenced: 0, operator: 0 };
     const ended = (how: keyof typeof counts) => void counts[how]++;
     const shared = { environment, log, checksum, wallClockMs: () => clock.stampMs(), maxBytes: MAX_IDS_BYTES, writeMarker, ended, failed };
-    const open = (partition: number) => TransactionCoordinator.open({ ...shared, partition });
+    const open = (partition: number) => TransactionCoordinator.open({ ...shared, hold, partition });
     super(
       { topic: TRANSACTIONS_TOPIC, since: TRANSACTIONS_LEVEL, coordinated: 'transactional id', metadata, open },
       {

@@ -3,6 +3,7 @@
  * with the same key have replaced. The cleaner handles one log at a time, dirtiest first, in a worker, paced by cleaner-throttle.ts. The
  * result depends only on the records, so replicas differ only in their progress (docs/adr/0007).
  */
+
 import type { CleanedTransactions, Cleaning, Compute } from '../../base/compute.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -15,6 +16,7 @@ import type { Partition } from '../partition/partition.ts';
 import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import { CleanerThrottle } from './cleaner-throttle.ts';
+import { CleaningPauses } from './cleaning-pauses.ts';
 
 /** How long a log is skipped after cleaning fails. It may be damaged, be in use for a follower, or have too many keys. */
 export const RETRY_MS = 60_000;
@@ -125,6 +127,7 @@ export interface CleanerStatistics {
 }
 
 export class Cleaner {
+  readonly pauses: CleaningPauses;
   readonly #options: CleanerOptions;
   readonly #task: PeriodicTask;
   /** The earliest monotonic time at which each log may be cleaned again. */
@@ -139,6 +142,7 @@ export class Cleaner {
   constructor(options: CleanerOptions) {
     const { environment, writtenBytes } = options;
     this.#options = options;
+    this.pauses = new CleaningPauses(environment);
     this.#throttle = new CleanerThrottle({ environment, bytesPerSecond: () => options.config.ioBytesPerSecond, writtenBytes });
     this.#task = new PeriodicTask(
       environment,
@@ -212,6 +216,7 @@ export class Cleaner {
     const endOffset = dirt.segments.at(-1)?.nextOffset ?? 0;
     // A snapshot may have replaced the log and its producer state while the dirty part was being measured.
     if (endOffset > cleanableTo(partition)) return;
+    if (!this.pauses.begin(log)) return;
     const mapBytes = Math.min(config.dedupeBufferBytes, mapBytesFor(records));
     let cleaning: Cleaning | undefined;
     try {
@@ -223,6 +228,7 @@ export class Cleaner {
     } finally {
       cleaning?.end();
       forgetCleaned(partition);
+      this.pauses.end(log);
     }
   }
 

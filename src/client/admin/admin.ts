@@ -34,6 +34,7 @@ import {
 import { describeRaftGroup, listRaftGroups, type RaftGroupFilter } from '../raft/groups.ts';
 import type { RaftGroupDescription } from '../raft/wire.ts';
 import { AclAdmin } from './acls.ts';
+import { type CreateBackupOptions, type CreatedBackup, createBackup } from './backups.ts';
 import { ChangeQueue } from './changes.ts';
 import {
   type BrokerStateName,
@@ -518,6 +519,14 @@ export class Admin {
   async scrub(what: { readonly now: boolean }, options?: CallOptions): Promise<BrokerScrub[]> {
     const { now = false } = this.#read('scrub', what, { now: flag });
     return scrub(this.#cluster, now, this.#read('scrub', options, callReads));
+  }
+
+  /**
+   * Makes a backup of all that was committed before this call, and waits for it. Check its `staleCount`.
+   * @throws INVALID_CONFIG (backups are off), UNSUPPORTED_VERSION, STORAGE_ERROR, BROKER_NOT_AVAILABLE
+   */
+  async createBackup(options?: CreateBackupOptions): Promise<CreatedBackup> {
+    return createBackup(this.#cluster, this.#read('createBackup', options, { ...callReads, full: flag }));
   }
 
   /**

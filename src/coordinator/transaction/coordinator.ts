@@ -2,7 +2,9 @@
  * Coordinates the transactional ids of one partition of __transaction_state, on that partition's leader. Every decision is a record in the
  * partition's log. Timers and markers follow from the applied state, so a new leader continues where the old one stopped.
  */
+
 import { must } from '../../base/assert.ts';
+import type { DecisionHold } from '../../base/decision-hold.ts';
 import type { Environment, Logger, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
@@ -50,6 +52,7 @@ export interface TransactionCoordinatorOptions {
   /** New transactional ids are refused while the known ones take this many bytes. */
   readonly maxBytes: number;
   readonly writeMarker: WriteMarker;
+  readonly hold?: DecisionHold;
   /** Called for each transaction that this coordinator ends. */
   readonly ended: (how: 'commit' | AbortCause) => void;
   /** Called when the replica has failed permanently. The broker must exit and report the error. */
@@ -117,6 +120,7 @@ export class TransactionCoordinator {
     this.#options = options;
     this.#queue = new DecisionQueue({
       scheduler: options.environment,
+      hold: options.hold,
       newest: () => (this.active ? this.#runtime.newest : undefined),
       write: (records) => this.#runtime.run(() => ({ records, response: undefined }), this.#signal),
     });

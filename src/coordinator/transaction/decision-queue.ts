@@ -1,4 +1,5 @@
 /** Batches the decisions of one event loop turn into a log entry. Each decision sees the effects of the earlier ones. */
+import type { DecisionHold } from '../../base/decision-hold.ts';
 import type { Scheduler } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Decision } from './decisions.ts';
@@ -18,6 +19,7 @@ interface Waiting {
 
 export interface DecisionQueueOptions {
   readonly scheduler: Scheduler;
+  readonly hold?: DecisionHold | undefined;
   /**
    * Returns the image with all pending records. Returns undefined if this replica is not the coordinator, in which case `write` rejects.
    */
@@ -48,6 +50,7 @@ export class DecisionQueue {
   }
 
   #flush(): void {
+    if (this.#options.hold?.postpones(() => this.#flush())) return;
     const waiting = this.#waiting.values();
     this.#waiting = [];
     while (this.#writeEntry(waiting));

@@ -2,11 +2,13 @@
  * A request for each Kafka API and each gRPC client method, with the rights that it needs. The cases were written from Kafka's rules, not
  * from the table of actions.
  */
+
 import type { DescMethod, MessageInitShape } from '@bufbuild/protobuf';
 import type { ErrorCode } from '../../../src/base/errors.ts';
 import type { TopicId } from '../../../src/base/ids.ts';
 import { changeMethods } from '../../../src/broker/rpc/changes.ts';
 import { Admin, type OperateRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
+import { Backups } from '../../../src/gen/flotilla/v1/backup_pb.ts';
 import { BrokerState } from '../../../src/gen/flotilla/v1/common_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../../src/gen/flotilla/v1/group_pb.ts';
@@ -368,6 +370,7 @@ const ofAdmin = [
   grpc(Admin.method.health, 'describe cluster', () => ({ includeReplicas: true })),
   grpc(Admin.method.scrub, 'describe cluster', none),
   grpc(Admin.method.scrub, 'alter cluster', () => ({ now: true })),
+  grpc(Backups.method.createBackup, 'alter cluster', none),
   grpc(Security.method.alterUsers, 'alter cluster', () => ({
     changes: [{ name: 'dan', passwords: [{ mechanism: 'SCRAM-SHA-256', ...password }] }],
   })),

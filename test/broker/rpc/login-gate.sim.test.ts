@@ -1,10 +1,12 @@
 /** Tests gRPC logins as a client without the SDK sees them. */
+
 import { readdirSync } from 'node:fs';
 import { create, type DescService } from '@bufbuild/protobuf';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { Login } from '../../../src/broker/access/logins/logins.ts';
 import { LoginStreams } from '../../../src/broker/rpc/login-streams.ts';
+import { BackupPeers } from '../../../src/gen/flotilla/v1/backup_pb.ts';
 import { Controller } from '../../../src/gen/flotilla/v1/controller_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_pb.ts';
@@ -52,7 +54,7 @@ describe('on a SASL listener', () => {
     const methods = (await allServices()).flatMap((service) => service.methods);
     expect(methods.length).toBeGreaterThan(40);
     for (const method of methods) {
-      const isOfBrokers = [Raft, Controller, TransactionPeers, SchemaPeers, SchedulePeers, QueuePeers].some(
+      const isOfBrokers = [Raft, Controller, TransactionPeers, SchemaPeers, BackupPeers, SchedulePeers, QueuePeers].some(
         (service) => service === method.parent,
       );
       const outcomes = [];

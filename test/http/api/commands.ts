@@ -2,6 +2,7 @@
 const LOCAL = 'It works on the files or processes of the machine where it runs.';
 const REGISTRY = "The schema registry has Confluent's paths, which the description leaves to Confluent's.";
 const CONNECT = "Connectors have Kafka Connect's paths, which docs/connect/rest.md describes.";
+const NO_CLUSTER = 'It reads a store without a cluster.';
 const MEASURES = 'It measures the SDK.';
 
 export const restOfCommands: Readonly<Record<string, readonly string[] | string>> = {
@@ -105,6 +106,9 @@ export const restOfCommands: Readonly<Record<string, readonly string[] | string>
   'partition recover': ['planRecoveries', 'planRecovery', 'recoverPartition'],
   'raft list': ['listRaftGroups'],
   'raft describe': ['describeRaftGroup', 'describeMetadataGroup'],
+  'backup create': 'Backups follow flotilla.backup.interval.ms, which the API sets.',
+  'backup list': NO_CLUSTER,
+  'backup verify': NO_CLUSTER,
   'log scrub': ['describeScrub', 'startScrub'],
   produce: ['produceRecords'],
   consume: ['readRecords'],

@@ -145,6 +145,10 @@ export class FakePartitionLog implements PartitionLog {
     return { base: { index, term, nextOffset, chainHigh, chainLow }, terms: this.terms, firstReplicableIndex: 1 };
   }
 
+  get last() {
+    return this.initial.base;
+  }
+
   get terms(): LogTerm[] {
     return this.entries.filter(({ term }, at) => term !== this.entries[at - 1]?.term).map(termBegunBy);
   }

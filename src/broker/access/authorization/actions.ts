@@ -243,6 +243,7 @@ const table = {
   'change-controllers': { ...cluster('alter'), isChange, grpc: ['ChangeControllers', 'Operate'] },
   'raise-feature-level': { ...cluster('alter'), isChange, kafka: ['UpdateFeatures'], grpc: ['RaiseFeatureLevel', 'Operate'] },
   'start-scrub': { ...cluster('alter'), isChange, grpc: ['Scrub'] },
+  'create-backup': { ...cluster('alter'), isChange, grpc: ['CreateBackup'] },
   'read-metrics': { ...cluster('describe'), http: ['/metrics'] },
   'take-profile': { ...cluster('alter'), isChange, http: ['/debug/…'] },
   'act-as-broker': {

@@ -1,0 +1,33 @@
+/** Assembles both sides of backups: every broker's, and the active controller's. */
+import { Backups } from '../backup/backups.ts';
+import { CutParticipant } from '../backup/participant.ts';
+import { failureOf } from '../operations/failures.ts';
+import { backupPeerHandlers } from '../rpc/backups.ts';
+import type { BrokerComponents } from './services.ts';
+
+/** A backup leaves a partition to the remote tier while more than this many segments wait for their upload. */
+const FAR_BEHIND_SEGMENTS = 128;
+
+/** Call it after the partitions were added to the parts. */
+export function assembleBackups({ assemblyContext, hosted, quorum: { quorum }, upkeep }: BrokerComponents): void {
+  const { parts, dispatcher, decisionHold } = assemblyContext;
+  const { broker, others, clock } = hosted;
+  const { remote, metadata, partitions, environment, log } = broker;
+  if (remote === undefined) return;
+  const shared = { ...remote, environment, failureOf: (error: unknown) => failureOf(broker, error) };
+  const participant = new CutParticipant({
+    ...shared,
+    partitions,
+    hold: decisionHold,
+    pauses: upkeep.cleaner.pauses,
+    isFarBehind(partition) {
+      const { pendingBytes = 0, behindMs = 0 } = broker.tiers?.statusOf(partition) ?? {};
+      return behindMs > 0 && pendingBytes > FAR_BEHIND_SEGMENTS * remote.config().segmentBytes;
+    },
+  });
+  const leading = () => (quorum.controller?.active ? quorum.replica : undefined);
+  const backups = new Backups({ ...shared, metadata, log, clock, leading, callPeer: others.callBackupPeer });
+  parts.add('cuts', participant);
+  broker.backups = parts.add('backups', backups);
+  dispatcher.addUnary(...backupPeerHandlers(broker, participant, backups));
+}

@@ -1,0 +1,37 @@
+/** Defines the `backup` commands for program.ts. */
+import type { Command } from 'commander';
+import { type Choose, examples } from './choose.ts';
+import * as value from './options.ts';
+
+export function defineBackups(program: Command, choose: Choose): void {
+  const backup = program.command('backup').description('Makes, lists and verifies the backups in a bucket');
+  const load = () => import('../commands/backup.ts');
+  const atStore = (name: string) =>
+    backup
+      .command(name)
+      .option('--from <url>', 'The store (default: flotilla.remote.storage.url of the configuration)', value.filled)
+      .option('--config <file>', 'Configuration file of a broker, for the store’s login and keys')
+      .option('--set <key=value>', 'Overrides a configuration key; can be repeated', value.assignment);
+  backup
+    .command('create')
+    .description('Makes a backup now, and waits for it. Exits with 1 if it has stale partitions')
+    .option('--full', 'Uploads everything again, except for the segments of the remote tier')
+    .addHelpText('after', examples('flotilla backup create', 'flotilla backup create --json | jq -r .id'))
+    .action((options) => choose(async (session) => (await load()).create(session, options)));
+  atStore('list')
+    .description('Lists the newest backups of each cluster in a store. It needs no running cluster')
+    .option('--cluster <id>', 'Lists only this cluster', value.filled)
+    .option('--max <n>', 'Number of backups for each cluster', value.integer(1, Number.MAX_SAFE_INTEGER), 10)
+    .addHelpText('after', examples('flotilla backup list --from s3://acme/flotilla', 'flotilla backup list --config broker.yaml --json'))
+    .action((options) => choose(async (session) => (await load()).list(session, options)));
+  atStore('verify')
+    .description('Reads all that a backup needs, without a cluster. Exits with 1 if anything is missing, damaged or stale')
+    .option('--cluster <id>', 'Required if the store has several', value.filled)
+    .option('--backup <id>', 'The backup to check (default: the newest)', value.filled)
+    .option('--quick', 'Checks only that the objects with records are listed with their sizes')
+    .addHelpText(
+      'after',
+      examples('flotilla backup verify --from s3://acme/flotilla', 'flotilla backup verify --config broker.yaml --quick'),
+    )
+    .action((options) => choose(async (session) => (await load()).verify(session, options)));
+}

@@ -1,0 +1,147 @@
+/** `flotilla backup create`, `list` and `verify`. */
+
+import { concurrently } from '../../base/concurrently.ts';
+import type { ClusterId } from '../../base/ids.ts';
+import { RemoteStorageError } from '../../base/object-store.ts';
+import { type StaleSummary, summaryOf } from '../../broker/backup/status.ts';
+import { listBackups, listClusters, openBackup, readRoot, type StoredBackup } from '../../broker/backup/stored.ts';
+import { verifyBackup } from '../../broker/backup/verify.ts';
+import { loadConfig } from '../../broker/config/config.ts';
+import { readSettings } from '../../broker/config/sources.ts';
+import { type Bucket, Buckets } from '../../broker/remote/bucket.ts';
+import { timeOfId } from '../../broker/remote/keys.ts';
+import { crc32 } from '../../platform/crc32.ts';
+import { nativeCrc32c } from '../../platform/crc32c.ts';
+import { nodeEnvironment } from '../../platform/environment.ts';
+import { remotePlatform } from '../../platform/object-store/remote-platform.ts';
+import { Failure, UsageError } from '../failures.ts';
+import { type ConfigOptions, readSources } from '../files/config.ts';
+import { byteSize, count } from '../output/format.ts';
+import { Progress } from '../output/progress.ts';
+import { table } from '../output/table.ts';
+import type { Session } from '../session.ts';
+
+const CREATE_TIMEOUT_MS = 3_600_000;
+const CONCURRENT_READS = 8;
+
+interface StoreOptions extends ConfigOptions {
+  readonly from?: string;
+  readonly cluster?: string;
+}
+
+interface VerifyOptions extends StoreOptions {
+  readonly backup?: string;
+  readonly quick?: boolean;
+}
+
+export async function create(session: Session, { full }: { readonly full?: boolean }): Promise<void> {
+  await using client = await session.connect();
+  const made = await client.admin.createBackup({ full, signal: session.signal, timeoutMs: CREATE_TIMEOUT_MS });
+  if (session.json) await session.out.json(made);
+  else await session.out.line(`Made backup ${made.id} of cluster ${made.clusterId}, as of ${timeText(made.timeMs)}.`);
+  await printStale(session, made.stale);
+  if (made.staleCount > 0) throw staleFailure(made.staleCount);
+}
+
+export function list(session: Session, options: StoreOptions & { readonly max?: number }): Promise<void> {
+  return withBuckets(session, options, async ({ own }) => {
+    const backups: Awaited<ReturnType<typeof listed>>[] = [];
+    for (const clusterId of await clustersOf(session, own, options)) {
+      const all = await listBackups(own, clusterId, session.signal);
+      const shown = all.slice(-(options.max ?? all.length));
+      if (shown.length < all.length) session.warn(`Cluster ${clusterId} has ${count(all.length, 'backup')}. Raise --max to see more.`);
+      await concurrently(shown, CONCURRENT_READS, async (id) => void backups.push(await listed(session, own, clusterId, id)));
+    }
+    backups.sort((a, b) => (a.clusterId + a.id < b.clusterId + b.id ? -1 : 1));
+    if (session.json) return session.out.json(backups);
+    if (backups.length === 0) return session.out.line(`The store ${own.url} has no backup.`);
+    const rows = backups.map(({ clusterId, id, timeMs, topics, partitions, staleCount }) =>
+      [clusterId, id, timeText(timeMs), topics, partitions, staleCount].map((cell) => cell ?? '?'),
+    );
+    await session.out.line(table(['CLUSTER', 'BACKUP', 'TIME', 'TOPICS', 'PARTITIONS', 'STALE'], rows, session.colour));
+    for (const { error } of backups) if (error !== null) session.warn(error);
+  });
+}
+
+/** A backup that cannot be read must not hide the others. It may be another cluster's, with another key. */
+async function listed({ signal }: Session, bucket: Bucket, clusterId: ClusterId, id: string) {
+  try {
+    const { timeMs, topics, partitions, stale } = await readRoot(bucket, clusterId, id, signal);
+    return { clusterId, id, timeMs, topics, partitions, staleCount: stale.length, error: null };
+  } catch (error) {
+    if (!(error instanceof RemoteStorageError) || error.reason === 'unavailable') throw error;
+    return { clusterId, id, timeMs: timeOfId(id), topics: null, partitions: null, staleCount: null, error: error.message };
+  }
+}
+
+export function verify(session: Session, options: VerifyOptions): Promise<void> {
+  return withBuckets(session, options, async (buckets) => {
+    const backup = await chosenBackup(session, buckets.own, options);
+    const progress = new Progress(session.streams, 'blocks read', () => buckets.traffic.requests.get);
+    const checking = verifyBackup(backup, { buckets, crc32c: nativeCrc32c, isQuick: options.quick === true, signal: session.signal });
+    const { problems, problemCount } = await checking.finally(() => progress.end());
+    const [{ clusterId }, { id, timeMs, stale }, bytesRead] = [backup, summaryOf(backup), buckets.traffic.downloadedBytes];
+    if (session.json) await session.out.json({ clusterId, id, timeMs, bytesRead, problemCount, problems, stale });
+    else {
+      const found = `${count(backup.root.topics, 'topic')}, ${byteSize(bytesRead)} read, ${count(problemCount, 'problem')}`;
+      await session.out.line(`Backup ${id} of cluster ${clusterId}, as of ${timeText(timeMs)}: ${found}.`);
+      for (const { topic, partition, baseOffset, nextOffset, message } of problems) {
+        const offsets = nextOffset > baseOffset ? `, offsets ${baseOffset} to ${nextOffset - 1}` : '';
+        await session.out.line(`${topic}/${partition}${offsets}: ${message}`);
+      }
+    }
+    await printStale(session, stale);
+    if (problemCount > 0)
+      throw new Failure('The backup is not whole. If the cluster still runs, `flotilla backup create --full` writes new packs.');
+    if (stale.length > 0) throw staleFailure(stale.length);
+  });
+}
+
+async function chosenBackup(session: Session, bucket: Bucket, options: VerifyOptions): Promise<StoredBackup> {
+  const clusters = await clustersOf(session, bucket, options);
+  const [clusterId] = clusters;
+  if (clusterId === undefined) throw new Failure(`The store ${bucket.url} has no backup. Check the URL and flotilla.backup.interval.ms.`);
+  if (clusters.length > 1)
+    throw new UsageError(`The store has backups of several clusters. Give one with --cluster: ${clusters.join(', ')}.`);
+  const id = (await listBackups(bucket, clusterId, session.signal)).findLast((each) => each === (options.backup ?? each));
+  if (id === undefined) throw new Failure(`Cluster ${clusterId} has no such backup. \`flotilla backup list\` shows the ids.`);
+  return openBackup(bucket, clusterId, id, session.signal);
+}
+
+async function clustersOf({ signal }: Session, bucket: Bucket, { cluster }: StoreOptions): Promise<ClusterId[]> {
+  const clusters = (await listClusters(bucket, signal)).filter((each) => each === (cluster ?? each));
+  if (cluster === undefined || clusters.length > 0) return clusters;
+  throw new Failure(`The store ${bucket.url} has no backup of cluster ${cluster}. \`flotilla backup list\` shows the ids.`);
+}
+
+async function withBuckets(session: Session, options: StoreOptions, work: (buckets: Buckets) => Promise<void>): Promise<void> {
+  const sources = await readSources(options, session.streams.env);
+  const hasId = readSettings(sources).settings.some(({ key, value }) => key === 'node.id' && value !== undefined);
+  const from = options.from === undefined ? [] : [`flotilla.remote.storage.url=${options.from}`];
+  const { remote, store } = loadConfig({ ...sources, set: [...(sources.set ?? []), ...(hasId ? [] : ['node.id=1']), ...from] });
+  if (remote.url === undefined) throw new UsageError('Name the store with --from URL, or give a broker’s file with --config.');
+  const platform = remotePlatform(store);
+  const buckets = new Buckets(remote.url, { platform, environment: nodeEnvironment, crc32, timeoutMs: () => remote.timeoutMs });
+  try {
+    await work(buckets);
+  } catch (error) {
+    // The usual advice for its code is about a broker's disk.
+    throw error instanceof RemoteStorageError ? new Failure(error.message) : error;
+  } finally {
+    await buckets.close();
+  }
+}
+
+async function printStale(session: Session, stale: readonly StaleSummary[]): Promise<void> {
+  if (session.json) return;
+  for (const { topic, partition, sinceMs, isAbsent, reason } of stale)
+    await session.out.line(`${topic}/${partition} is ${isAbsent ? 'absent' : `as of ${timeText(sinceMs)}`}. ${reason}`);
+}
+
+function staleFailure(partitions: number): Failure {
+  return new Failure(`The backup has ${count(partitions, 'stale partition')}. Make another when the cause is gone.`);
+}
+
+function timeText(timeMs: number): string {
+  return new Date(timeMs).toISOString();
+}
