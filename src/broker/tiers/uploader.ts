@@ -1,5 +1,8 @@
 /** Cuts ranges of a log into segments, and puts them into the bucket. One uploader bounds the memory and the rate of a whole broker. */
+import { exponentialMs } from '../../base/backoff.ts';
 import { concat, lengthOf } from '../../base/bytes.ts';
+import { RemoteStorageError } from '../../base/object-store.ts';
+import { pause } from '../../base/pause.ts';
 import { ByteRateLimiter } from '../../base/rate-limiter.ts';
 import type { BatchRun, PartitionLog } from '../../storage/types.ts';
 import type { Row } from '../remote/manifest.ts';
@@ -10,6 +13,8 @@ import type { LedLog, TierContext } from './led-log.ts';
 /** A block is one request for a reader. Kafka's clients fetch this much of a partition by default. */
 const MAX_BLOCK_BYTES = 1 << 20;
 const MIN_BLOCKS = 4;
+const MIN_REST_MS = 50;
+const MAX_REST_MS = 5_000;
 
 /** The content of one segment, and the reads that hold its memory. */
 interface Cut {
@@ -24,6 +29,8 @@ export class Uploader {
   readonly #rate: ByteRateLimiter;
   readonly #waiting: (() => void)[] = [];
   #inMemory = 0;
+  /** The uploads that have failed since one succeeded. */
+  #failures = 0;
 
   constructor(context: TierContext) {
     this.#context = context;
@@ -42,7 +49,8 @@ export class Uploader {
       await this.#acquire();
       const cut = cutSegment(led.partition.log, offset, until, this.#context.config().segmentBytes);
       const upload = cut.then((content) => this.#put(led, content, aborted?.between(content.baseOffset, content.nextOffset) ?? []));
-      uploads.push(upload.catch((error: unknown) => ({ error })).finally(() => this.#release()));
+      uploads.push(upload.catch((error: unknown) => ({ error })));
+      void this.#releaseAfter(upload);
       offset = (await cut.catch(() => undefined))?.nextOffset ?? until;
     }
     const rows: Row[] = [];
@@ -71,7 +79,15 @@ export class Uploader {
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
   }
 
-  #release(): void {
+  /** A place rests after a failure. Otherwise a store that is down would keep the disk busy with reads for thousands of partitions. */
+  async #releaseAfter(upload: Promise<Row>): Promise<void> {
+    const { environment, signal } = this.#context;
+    try {
+      await upload;
+      this.#failures = 0;
+    } catch (error) {
+      if (error instanceof RemoteStorageError) await pause(environment, exponentialMs(this.#failures++, MIN_REST_MS, MAX_REST_MS), signal);
+    }
     const next = this.#waiting.shift();
     if (next === undefined) this.#inMemory--;
     else next();

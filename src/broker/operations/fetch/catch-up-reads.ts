@@ -71,6 +71,8 @@ export class ProduceLoad {
 
 /** Estimates how many bytes a reader is behind the end of its log, assuming that all records have the same size. */
 export function bytesBehind(log: Pick<PartitionLog, 'localStartOffset' | 'nextOffset' | 'sizeBytes'>, offset: number): number {
+  // What is in the bucket is old, however little the disk has.
+  if (offset < log.localStartOffset) return Number.POSITIVE_INFINITY;
   return (log.sizeBytes * (log.nextOffset - offset)) / Math.max(1, log.nextOffset - log.localStartOffset);
 }
 
