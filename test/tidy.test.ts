@@ -338,6 +338,8 @@ describe('the house is in order', () => {
       'broker/operations/produce/plain-records.ts',
       'broker/queues/dead-letter-copier.ts',
       'broker/schemas/log.ts',
+      'broker/tiers/audit.ts',
+      'broker/tiers/expiry.ts',
       'broker/time/steady-clock.ts',
       'broker/time/trusted-clock.ts',
     ];

@@ -35,6 +35,10 @@ export class FakeLog {
   failure: Error | undefined;
   reads = 0;
 
+  get localStartOffset(): number {
+    return this.logStartOffset;
+  }
+
   get lastIndex(): number {
     return this.entries.at(-1)?.index ?? 0;
   }

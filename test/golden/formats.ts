@@ -67,6 +67,7 @@ import { scheduleFormats } from './schedules.ts';
 import { SHARED_FILES } from './shared-files.ts';
 import { snapshotFormats } from './snapshots.ts';
 import { teamsFormats } from './teams.ts';
+import { tierFormats } from './tiers.ts';
 import { transactionFormats } from './transactions.ts';
 import { workersFormats } from './workers.ts';
 
@@ -319,6 +320,7 @@ export const formats: readonly Format[] = [
     uncovered: [],
   },
   ...snapshotFormats,
+  ...tierFormats,
   {
     name: 'snapshot-frames-v1',
     write: () => concat(snapshotMessages.flatMap((message) => encodeSnapshotMessage(message))),

@@ -1,0 +1,71 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import { decodeManifest, decodePage, encodeManifest, encodePage, type Row } from '../../../src/broker/remote/manifest.ts';
+import { bytesOf, FAN_OUT, leavesFrom, rowsBefore, rowsFrom, spilled } from '../../../src/broker/remote/row-tree.ts';
+
+const folder = { origin: '', path: 'c/topics/t/0/' };
+const lastBlock = { position: 0, length: 20, checksum: 1 };
+
+function segments(from: number, count: number): Row[] {
+  return Array.from({ length: count }, (_, at) => {
+    const baseOffset = from + 10 * at;
+    const sizes = { bytes: 1 + (at % 7), maxTimestamp: ((baseOffset * 7919) % 1000) - 1 };
+    return { level: 0, folder, name: `${baseOffset}`, baseOffset, nextOffset: baseOffset + 10, ...sizes, lastBlock };
+  });
+}
+
+class Pages {
+  readonly stored: Uint8Array[] = [];
+  readonly write = async (rows: readonly Row[]) => ({ folder, name: `${this.stored.push(encodePage(rows)) - 1}`, lastBlock });
+  readonly read = async (page: Row) => decodePage(this.stored[Number(page.name)] as Uint8Array, page);
+
+  async leaves(rows: readonly Row[], offset = 0): Promise<Row[]> {
+    const leaves: Row[] = [];
+    for await (const row of leavesFrom(rows, offset, this.read)) leaves.push(row);
+    return leaves;
+  }
+}
+
+it('holds the same segments as a plain list, after any appends, expiries and rewinds', async () => {
+  const step = fc.tuple(fc.constantFrom('append', 'append', 'expire', 'rewind'), fc.nat(1_200));
+  const property = fc.asyncProperty(fc.array(step, { maxLength: 8 }), async (steps) => {
+    const pages = new Pages();
+    let [rows, plain]: [readonly Row[], Row[]] = [[], []];
+    for (const [kind, count] of steps) {
+      const [start, end] = [plain[0]?.baseOffset ?? 0, plain.at(-1)?.nextOffset ?? 0];
+      if (kind === 'append')
+        [rows, plain] = [
+          [...rows, ...segments(end, count)],
+          [...plain, ...segments(end, count)],
+        ];
+      if (kind === 'expire') [rows, plain] = [await rowsFrom(rows, start + 5 * count, pages.read), plain.slice(count >> 1)];
+      if (kind === 'rewind') [rows, plain] = [await rowsBefore(rows, start + 10 * count, pages.read), plain.slice(0, count)];
+      rows = decodeManifest(encodeManifest({ ...decodeManifest(undefined), rows: await spilled(rows, pages.write) })).rows;
+      expect(rows[0]).toEqual(plain[0]);
+      expect(bytesOf(rows)).toBe(bytesOf(plain));
+      expect(rows.length).toBeLessThan(5 * FAN_OUT);
+    }
+    expect(JSON.stringify(await pages.leaves(rows, 4_000))).toBe(JSON.stringify(plain.filter(({ nextOffset }) => nextOffset > 4_000)));
+    for (const row of rows) {
+      const leaves = await pages.leaves([row]);
+      const maxTimestamp = Math.max(...leaves.map((leaf) => leaf.maxTimestamp));
+      expect(row).toMatchObject({ baseOffset: leaves[0]?.baseOffset, nextOffset: leaves.at(-1)?.nextOffset, maxTimestamp });
+    }
+  });
+  await fc.assert(property, { numRuns: 25 });
+});
+
+it('keeps a lost page as one row, until the log starts after it', async () => {
+  const rows = await spilled(segments(0, FAN_OUT + 2), new Pages().write);
+  const lost = async () => undefined;
+  expect((await rowsFrom(rows, 50, lost)).map(({ level }) => level)).toEqual([1, 0]);
+  expect((await rowsFrom(rows, 10 * (FAN_OUT + 1), lost)).map(({ level }) => level)).toEqual([0]);
+});
+
+it("looks for a restored log's segments in the store that has their page", async () => {
+  const pages = new Pages();
+  const rows = await spilled(segments(0, FAN_OUT + 1), pages.write);
+  const restored = decodeManifest(encodeManifest({ ...decodeManifest(undefined), rows }), 's3://first');
+  const again = decodeManifest(encodeManifest(restored), 's3://second');
+  expect(new Set((await pages.leaves(again.rows)).map((row) => row.folder.origin))).toEqual(new Set(['s3://first']));
+});

@@ -1,0 +1,166 @@
+/** When records enter the bucket, and when they leave the disks and the bucket. */
+import { expect, it } from 'vitest';
+import { backupKey, parseLogObject } from '../../../src/broker/remote/keys.ts';
+import { PROBE_GRACE_MS } from '../../../src/broker/tiers/probe.ts';
+import { AUDIT_MS, DELETE_DELAY_MS, TIERED, TieredWorld, URL, values } from './tiered-world.ts';
+
+const KEEPS_LOCAL = { ...TIERED, 'local.retention.ms': '-2' };
+
+it('uploads full objects at once, the rest when it is old, and then makes no more requests', async () => {
+  const settings = { 'flotilla.remote.segment.ms': 3_000, 'flotilla.remote.audit.interval.ms': 0 };
+  await using tiers = await TieredWorld.start({ 'remote.storage.enable': 'true' }, { settings });
+  const [leader, broker] = [await tiers.partition(), await tiers.broker()];
+  await tiers.fill(10);
+  await tiers.run(1_000);
+  expect([leader.log.remote?.endOffset, broker.tiers?.statusOf(leader)?.pendingBytes]).toEqual([8, 540]);
+  await tiers.run(3_000);
+  expect([leader.log.remote?.endOffset, leader.log.localStartOffset, leader.tiered.remoteBytes]).toEqual([10, 0, 2_700]);
+  const before = [{ ...tiers.store.requests }, leader.log.lastIndex];
+  await tiers.run(5_000);
+  expect([tiers.store.requests, leader.log.lastIndex]).toEqual(before);
+});
+
+it('holds uploads back by the copy lag, and keeps local.retention.bytes on the disks', async () => {
+  const limits = { 'remote.copy.lag.ms': '-1', 'remote.copy.lag.bytes': '8000', 'local.retention.bytes': '16000' };
+  await using tiers = await TieredWorld.start({ ...KEEPS_LOCAL, ...limits });
+  await tiers.fill(90);
+  await tiers.run(3_000);
+  const { log } = await tiers.partition();
+  // A segment has 15 records, and the entries with manifests count too.
+  expect(log.remote?.endOffset).toBeOneOf([60, 75]);
+  expect(log.localStartOffset).toBeOneOf([30, 45]);
+});
+
+it('keeps local data and rebuilds a replica while the bucket is down, and a new leader catches up without a record', async () => {
+  await using tiers = await TieredWorld.start();
+  const { world, topic, store } = tiers;
+  await tiers.fill(40);
+  await tiers.offloaded();
+  store.inject({ kind: 'down' });
+  await tiers.fill(40);
+  await tiers.run(2_000);
+  const [id, leader] = [await world.leaderOf(topic), await tiers.partition()];
+  const status = (await tiers.broker()).tiers?.statusOf(leader);
+  expect(status).toMatchObject({ pendingBytes: 40 * 270, failure: expect.stringMatching(/unavailable/) });
+  expect(status?.behindMs).toBeGreaterThan(1_000);
+  world.cluster.wipe(id);
+  await world.settle(world.cluster.start(id));
+  const rebuilt = await tiers.partition(id);
+  await tiers.until(() => rebuilt.highWatermark === 80);
+  expect([rebuilt.logStartOffset, rebuilt.log.localStartOffset, rebuilt.log.segments()[0]?.base.offset]).toEqual([0, 40, 40]);
+  store.heal();
+  await tiers.offloaded();
+  expect((await world.settle(rebuilt.read(7, 1, 'read_committed'))).nextOffset).toBe(8);
+  expect(await world.readAll(topic, 80)).toEqual(values(0, 80));
+});
+
+it('uploads a range again if its object or page is gone before the disks drop it', async () => {
+  await using tiers = await TieredWorld.start(KEEPS_LOCAL, { settings: { 'flotilla.remote.audit.interval.ms': 0 } });
+  const { world, topic, store } = tiers;
+  await tiers.fill(300);
+  const leader = await tiers.partition();
+  await tiers.until(() => leader.log.remote?.endOffset === 300);
+  for (const key of [tiers.segments[5], store.keys(/\.page$/)[1]]) expect(store.objects.delete(key as string)).toBe(true);
+  await tiers.set(TIERED);
+  await tiers.offloaded();
+  expect(await world.readAll(topic, 300)).toEqual(values(0, 300));
+  expect(leader.tiered.damage.from(0)).toEqual([]);
+});
+
+it('notices a missing object without a reader, and deletes only abandoned uploads', async () => {
+  await using tiers = await TieredWorld.start();
+  const { world, topic, store } = tiers;
+  world.cluster.time.schedule(1_000, store.inject({ kind: 'slow', delayMs: 6_000, requests: ['put'], keys: /segment/ }));
+  await tiers.fill(20);
+  await tiers.offloaded();
+  const named = tiers.segments;
+  const key = named[1] as string;
+  const object = store.objects.get(key)!;
+  const ofOthers = [key.replace(/-0-\d+-/, '-0-99-'), key.replace(/-0-\d+-/, '-1-1-')];
+  for (const other of ofOthers) store.objects.set(other, object);
+  await tiers.run(DELETE_DELAY_MS);
+  expect(tiers.segments.length).toBeGreaterThan(named.length + 2);
+  await tiers.run(DELETE_DELAY_MS + AUDIT_MS);
+  expect(tiers.segments).toEqual([...named, ...ofOthers].sort());
+
+  const { damage } = (await tiers.partition()).tiered;
+  store.objects.delete(key);
+  await tiers.run(AUDIT_MS + 500);
+  expect(damage.from(0)).toMatchObject([{ key, baseOffset: 4, nextOffset: 8, message: expect.stringMatching(/is missing/) }]);
+  store.objects.set(key, object);
+  await tiers.run(AUDIT_MS + 500);
+  expect(damage.from(0)).toEqual([]);
+  expect(await world.readAll(topic, 20)).toEqual(values(0, 20));
+});
+
+it('keeps local data if a broker has another store', async () => {
+  const settingsOf = (id: number) => ({ 'flotilla.remote.storage.url': id === 3 ? `${URL}-other` : URL });
+  await using tiers = await TieredWorld.start(TIERED, { settingsOf });
+  await tiers.fill(20);
+  await tiers.run(PROBE_GRACE_MS + 5_000);
+  const { log } = await tiers.partition();
+  expect([log.remote?.endOffset, log.localStartOffset]).toEqual([20, 0]);
+  expect((await tiers.broker(1)).storeProbe?.problem).toMatch(/Broker 3 does not write to the store/);
+});
+
+it('applies retention to both tiers, and deletes objects after the delay and the backups from before', async () => {
+  await using tiers = await TieredWorld.start({ ...KEEPS_LOCAL, 'local.retention.bytes': '30000' });
+  const { world, topic, store } = tiers;
+  const nowMs = Math.floor(world.cluster.time.wallMs());
+  await tiers.fill(300, (offset) => (offset < 100 ? nowMs - 3_600_000 : nowMs));
+  await tiers.run(2_000);
+  const [leader, { remote }, all] = [await tiers.partition(), await tiers.broker(), tiers.segments];
+  // It stands for a backup that cannot expire.
+  const backup = backupKey(remote!.clusterId, `${`${nowMs}`.padStart(16, '0')}-${'0'.repeat(16)}`);
+  store.objects.set(backup, { bytes: new Uint8Array(1), modifiedMs: nowMs });
+  store.inject({ kind: 'down', keys: /\.backup$/ });
+  await tiers.set({ 'retention.bytes': `${250 * 270}` });
+  await tiers.run(2_000);
+  expect(leader.logStartOffset).toBeOneOf([47, 48, 49, 50]);
+  await tiers.set({ 'retention.ms': '1800000' });
+  await tiers.run(2 * DELETE_DELAY_MS);
+  const start = leader.logStartOffset;
+  expect(start).toBeOneOf([97, 98, 99, 100]);
+  expect([leader.tiered.isPartlyRemote, tiers.segments]).toEqual([true, all]);
+  store.objects.delete(backup);
+  await tiers.run(3_000);
+  expect(tiers.segments).toEqual(all.filter((key) => parseLogObject(key)!.nextOffset > start));
+  expect((await tiers.manifest()).expiries).toEqual([]);
+  expect(await world.readAll(topic, 300 - start)).toEqual(values(start, 300));
+});
+
+it('stays readable without copying, loses only remote records when turned off, and can be turned on again', async () => {
+  await using tiers = await TieredWorld.start();
+  const { world, topic } = tiers;
+  await tiers.fill(20);
+  await tiers.offloaded();
+  await tiers.set(KEEPS_LOCAL);
+  await tiers.fill(20);
+  await tiers.run(1_000);
+  await tiers.set({ 'remote.log.copy.disable': 'true' });
+  await tiers.fill(20);
+  await tiers.run(2_000);
+  const [leader, all] = [await tiers.partition(), tiers.segments];
+  expect(leader.log.remote?.endOffset).toBe(40);
+  expect(await world.readAll(topic, 60)).toEqual(values(0, 60));
+  await tiers.set({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' });
+  await tiers.run(DELETE_DELAY_MS - 1_000);
+  expect([leader.logStartOffset, leader.tiered.remoteBytes, tiers.segments]).toEqual([20, 0, all]);
+  await tiers.until(() => tiers.segments.length === 0);
+  await tiers.set({ ...TIERED, 'remote.log.copy.disable': 'false' });
+  await tiers.offloaded();
+  expect(await world.readAll(topic, 40)).toEqual(values(20, 60));
+});
+
+it('tries no more uploads for many partitions than for a few, while the bucket refuses them', async () => {
+  await using tiers = await TieredWorld.start(TIERED, { settings: { 'remote.log.manager.copier.thread.pool.size': 1 } });
+  const { world, store } = tiers;
+  store.inject({ kind: 'refused', keys: /segment$/ });
+  await world.settle(world.client.admin.createTopic({ name: 'wide', partitions: 60, replicas: 1, configs: TIERED }));
+  const producer = world.client.producer();
+  await world.settle(Promise.all(values(0, 60).map((value, partition) => producer.send('wide', { value, partition }))));
+  await tiers.run(10_000);
+  expect(store.requests.put).toBeLessThan(40);
+  store.heal();
+  await tiers.until(() => tiers.segments.length === 60);
+});
