@@ -104,6 +104,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       { name: 'package', commands: ['node scripts/package-test.ts'] },
       { name: 'worker', tests: e2e('test/worker/'), reads: PLUGINS },
       { name: 'sql', tests: e2e('test/sql/'), needs: [postgresql], reads: PLUGINS },
+      { name: 'stores', tests: e2e('test/platform/object-store/'), needs: [seaweedfs] },
       { name: 'proxies', tests: e2e('test/proxies/'), needs: [nginx, haproxy, caddy, chromium] },
       {
         name: 'deploy',
@@ -178,6 +179,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-mongodb', tests: long('test/connectors/mongodb/'), needs: [mongodb, java] },
     { name: 'long-sqs', tests: long('test/connectors/sqs/'), needs: [moto] },
     { name: 'long-s3', tests: long('test/connectors/s3/'), needs: [seaweedfs, python] },
+    { name: 'long-azure', tests: long('test/platform/object-store/'), needs: [TOOLS.azurite] },
     { name: 'long-hdfs', tests: long('test/connectors/hdfs/'), needs: [java] },
     { name: 'long-mysql', tests: long('test/connectors/mysql/'), needs: [mysql, mariadb] },
     { name: 'long-kafka', tests: long('test/connectors/kafka/'), needs: [java], reads: ['connectors/kafka/'] },

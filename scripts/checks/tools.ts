@@ -53,6 +53,7 @@ export const TOOLS = {
   mongodb: installed('MongoDB 8', 'mongod'),
   moto: installed("Python's moto[sqs], flask and flask-cors", 'moto_server'),
   seaweedfs: installed('SeaweedFS 4', 'weed'),
+  azurite: { ...installed('Azurite', 'azurite-blob'), remedy: 'Run .ci/install --all, or npm install --global azurite.' },
   mysql: {
     // MariaDB has a program of the same name.
     isPresent: () => works('sh', '-c', 'mysqld --version | grep -v MariaDB'),

@@ -42,7 +42,7 @@ export interface ListPosition {
 /** Even an empty page may have a token. */
 export interface ListPage {
   readonly objects: readonly StoredObject[];
-  /** The folders that hold an object at any depth. Each is a whole path that ends with a slash. */
+  /** The folders that hold an object at any depth, as whole paths with a final slash. Some servers also list emptied ones. */
   readonly folders: readonly string[];
   /** Undefined on the last page. */
   readonly token: string | undefined;

@@ -38,6 +38,14 @@ export class ServerProcess implements AsyncDisposable {
     });
   }
 
+  /** Stops the server's processes until the result is disposed. Its connections stay open. */
+  freeze(): Disposable {
+    const pid = this.#process?.pid;
+    if (pid === undefined) throw new Error('The server has not started.');
+    process.kill(-pid, 'SIGSTOP');
+    return { [Symbol.dispose]: () => void process.kill(-pid, 'SIGCONT') };
+  }
+
   /** Keeps the data. */
   async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const running = this.#process;

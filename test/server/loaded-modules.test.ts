@@ -51,16 +51,20 @@ test('a running broker can load only the listed folders and packages besides tho
     packages: ever.packages.filter((name) => !atStart.packages.includes(name)),
   }).toEqual({
     folders: ['admin', 'client', 'values'],
-    packages: words('@marcbachmann/cel-js @node-rs/crc32 @valibot/to-json-schema croner jose prom-client valibot ws'),
+    packages: [
+      ...words('@aws-sdk/credential-provider-node @marcbachmann/cel-js @node-rs/crc32 @rgrove/parse-xml @valibot/to-json-schema'),
+      ...words('aws4 croner jose prom-client valibot ws'),
+    ],
   });
 });
 
 test('installing a broker installs only the listed dependencies', () => {
   const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { dependencies: object };
   expect(Object.keys(dependencies)).toEqual([
+    '@aws-sdk/credential-provider-node',
     ...words('@bufbuild/protobuf @codemirror/autocomplete @codemirror/commands @codemirror/language @codemirror/state'),
     ...words('@codemirror/streamparser @codemirror/view @grpc/grpc-js @lezer/common @lezer/highlight @marcbachmann/cel-js'),
-    ...words('@marijn/find-cluster-break @node-rs/crc32 @peculiar/x509 @rgrove/parse-xml @valibot/to-json-schema cli-progress'),
+    ...words('@marijn/find-cluster-break @node-rs/crc32 @peculiar/x509 @rgrove/parse-xml @valibot/to-json-schema aws4 cli-progress'),
     ...words('cli-table3 commander crelt croner hdr-histogram-js jose level lz4-napi picocolors pino preact prom-client re2js'),
     ...words('reflect-metadata snappy style-mod valibot w3c-keyname ws yaml'),
   ]);

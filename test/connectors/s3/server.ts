@@ -10,6 +10,17 @@ export interface Place {
   readonly config: Readonly<Record<string, string>>;
 }
 
+export interface S3Server extends Place {
+  readonly port: number;
+  readonly process: ServerProcess;
+  /** The settings, as `key=value`, that make the bucket a broker's store. */
+  readonly storeSettings: readonly string[];
+  /** Starts the server again after its process was stopped. */
+  restart(): Promise<void>;
+}
+
+/** A key that may only read and list. */
+export const READER = { accessKey: 'reader', secretKey: 'reader-secret' };
 const KEY = { accessKeyId: 'test', secretAccessKey: 'test-secret' };
 const PORTS = [
   's3.port',
@@ -22,20 +33,23 @@ const PORTS = [
   'filer.port.grpc',
 ];
 
-export async function startS3(opened: AsyncDisposableStack): Promise<Place & { readonly port: number }> {
+export async function startS3(opened: AsyncDisposableStack): Promise<S3Server> {
   const server = opened.use(new ServerProcess());
   const port = await freePorts(PORTS.length);
   const user = { name: 'test', credentials: [{ accessKey: KEY.accessKeyId, secretKey: KEY.secretAccessKey }], actions: ['Admin'] };
+  const reader = { name: 'reader', credentials: [READER], actions: ['Read', 'List'] };
   const options = [
     ...['-dir=.', '-ip=127.0.0.1', '-ip.bind=127.0.0.1', '-master.telemetry=false', '-master.peers=none', '-s3.port.iceberg=0'],
     ...[
       '-master.volumeSizeLimitMB=1000',
       '-volume.max=100',
       '-s3',
-      `-s3.config=${server.writeFile('s3.json', JSON.stringify({ identities: [user] }))}`,
+      `-s3.config=${server.writeFile('s3.json', JSON.stringify({ identities: [user, reader] }))}`,
     ],
   ];
-  await server.start(['weed', 'server', ...options, ...PORTS.map((name, at) => `-${name}=${port + at}`)], /Start Seaweed S3/);
+  const restart = () =>
+    server.start(['weed', 'server', ...options, ...PORTS.map((name, at) => `-${name}=${port + at}`)], /Start Seaweed S3/);
+  await restart();
   const endpoint = `http://127.0.0.1:${port}`;
   const client = new S3({
     endpoint,
@@ -51,7 +65,22 @@ export async function startS3(opened: AsyncDisposableStack): Promise<Place & { r
   await until(() => works(client.createBucket({ Bucket })));
   await until(() => works(client.putObject({ Bucket, Key: 'ready', Body: Buffer.alloc(4_000) })));
   const login = { 'aws.access.key.id': KEY.accessKeyId, 'aws.secret.access.key': KEY.secretAccessKey };
-  return { client, Bucket, port, config: { 'store.url': endpoint, 's3.bucket.name': Bucket, ...login } };
+  const store = [
+    `url=s3://${Bucket}/tiers`,
+    `endpoint=${endpoint}`,
+    `access.key.id=${KEY.accessKeyId}`,
+    `secret.key=${KEY.secretAccessKey}`,
+  ];
+  const storeSettings = store.map((setting) => `flotilla.remote.storage.${setting}`);
+  return {
+    client,
+    Bucket,
+    port,
+    process: server,
+    restart,
+    storeSettings,
+    config: { 'store.url': endpoint, 's3.bucket.name': Bucket, ...login },
+  };
 }
 
 /** Returns the user's own bucket, if `S3_TEST_BUCKET` names one. */

@@ -26,7 +26,13 @@ export async function listed(store: ObjectStore, folder: string, after?: string)
   return { objects, keys: objects.map(({ key }) => key), folders };
 }
 
-const cases: Record<string, (store: ObjectStore, nowMs: () => number) => Promise<void>> = {
+export interface StoreTraits {
+  /** The store's clock. */
+  readonly nowMs?: () => number;
+  readonly keepsEmptyFolders?: boolean;
+}
+
+const cases: Record<string, (store: ObjectStore, traits: StoreTraits) => Promise<void>> = {
   async 'an object is its parts, however many and large'(store) {
     const parts = [randomBytes(3_000_000).subarray(7), Buffer.alloc(0), ...Array.from({ length: 1_500 }, () => randomBytes(5))];
     await store.put('a/b/c.segment', parts, signal);
@@ -65,7 +71,7 @@ const cases: Record<string, (store: ObjectStore, nowMs: () => number) => Promise
     await put(store, 'probe', 'second');
     expect(textOf(await store.get('probe', undefined, signal))).toBe('second');
   },
-  async 'a listing has what lies directly in the folder, in order and once'(store, nowMs) {
+  async 'a listing has what lies directly in the folder, in order and once'(store, { nowMs = Date.now }) {
     const keys = ['t/0', 't/1-1.page', 't/1.page', 't/10', 't/9', 't/Z', 't/z'];
     await Promise.all([...keys, 't/2/a', 't/2/b', 't/20/deep/a', 't/3/a', 't/4/a', 'tt/a', 'top'].reverse().map((key) => put(store, key)));
     const found = await listed(store, 't/');
@@ -89,12 +95,13 @@ const cases: Record<string, (store: ObjectStore, nowMs: () => number) => Promise
     } while (token !== undefined);
     expect((await listed(store, 't/')).keys).toEqual([]);
   },
-  async 'a folder goes with its last object, and can come back'(store) {
+  async 'a folder goes with its last object, and can come back'(store, { keepsEmptyFolders }) {
     await put(store, 'c/t/0/a');
     await put(store, 'c/u/0/a');
     await store.delete('c/t/0/a', signal);
     expect(await store.get('c/t/0/a', undefined, signal)).toBeUndefined();
-    expect((await listed(store, 'c/')).folders).toEqual(['c/u/']);
+    expect((await listed(store, 'c/t/0/')).keys).toEqual([]);
+    if (!keepsEmptyFolders) expect((await listed(store, 'c/')).folders).toEqual(['c/u/']);
     await put(store, 'c/t/0/b');
     expect((await listed(store, 'c/')).folders).toEqual(['c/t/', 'c/u/']);
   },
@@ -103,6 +110,6 @@ const cases: Record<string, (store: ObjectStore, nowMs: () => number) => Promise
   },
 };
 
-export function testStoreContract(withStore: WithStore, nowMs: () => number = Date.now): void {
-  for (const [title, body] of Object.entries(cases)) test(title, () => withStore((store) => body(store, nowMs)));
+export function testStoreContract(withStore: WithStore, traits: StoreTraits = {}): void {
+  for (const [title, body] of Object.entries(cases)) test(title, () => withStore((store) => body(store, traits)));
 }

@@ -1,0 +1,23 @@
+/** Gets a key from AWS's own chain: variables, profiles, a web identity, or the role of the container or the instance. */
+import type { Credentials } from 'aws4';
+import { abortable } from '../../base/abort.ts';
+import { messageOf } from '../../base/errors.ts';
+import { RemoteStorageError } from '../../base/object-store.ts';
+import { quote } from './refusal.ts';
+import { type Expiring, IDENTITY_TIMEOUT_MS } from './renewed.ts';
+
+/** The chain takes 12 MB of memory, so only this call loads it. */
+export async function fetchAwsKey(region: string): Promise<Expiring<Credentials>> {
+  const { defaultProvider } = await import('@aws-sdk/credential-provider-node');
+  const requestHandler = { requestTimeout: IDENTITY_TIMEOUT_MS, throwOnRequestTimeout: true, httpsAgent: { keepAlive: false } };
+  const chain = defaultProvider({ clientConfig: { region, requestHandler }, ignoreCache: true });
+  const limit = AbortSignal.timeout(IDENTITY_TIMEOUT_MS);
+  try {
+    const value = await abortable(chain(), limit);
+    return { value, lifeMs: (value.expiration?.getTime() ?? Number.POSITIVE_INFINITY) - Date.now() };
+  } catch (error) {
+    const cause = limit.aborted ? 'no answer in time' : quote(messageOf(error), []);
+    const advice = 'Give the machine or the pod a role, or set flotilla.remote.storage.access.key.id and .secret.key.';
+    throw new RemoteStorageError(limit.aborted ? 'unavailable' : 'refused', `AWS gives this machine no key (${cause}). ${advice}`);
+  }
+}

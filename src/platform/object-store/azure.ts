@@ -1,0 +1,123 @@
+/** Azure Blob Storage's calls Put Blob, Get Blob, List Blobs and Delete Blob. */
+import { createHmac } from 'node:crypto';
+import { fromBase64 } from '../../base/base64.ts';
+import { lengthOf } from '../../base/bytes.ts';
+import { type ListPage, RemoteStorageError } from '../../base/object-store.ts';
+import type { StoreSettings } from '../../base/store-settings.ts';
+import type { AzureLocation } from '../../base/store-url.ts';
+import { fetchAzureToken } from './azure-identity.ts';
+import { type Call, type Dialect, METHODS, md5Of, queryOf, type SignedRequest } from './dialect.ts';
+import type { HttpRequest } from './http.ts';
+import { renewed } from './renewed.ts';
+import { childrenOf, rootOf, textAt } from './xml.ts';
+
+/** The first version whose listings take `startFrom`. */
+const VERSION = '2026-02-06';
+/** The standard headers that a shared key signs, in their order. */
+const SIGNED_HEADERS = [
+  ...['content-encoding', 'content-language', 'content-length', 'content-md5', 'content-type', 'date'],
+  ...['if-modified-since', 'if-match', 'if-none-match', 'if-unmodified-since', 'range'],
+];
+
+const LOGIN = 'Check the account in the URL, and flotilla.remote.storage.secret.key or .token.';
+const CAUSES: readonly (readonly [RegExp, string])[] = [
+  [/ContainerNotFound|InvalidResourceName/, 'The container does not exist. Create it, or correct the URL.'],
+  [/Authentication/, `The login is wrong, has expired or is not allowed. ${LOGIN}`],
+  [/AuthorizationFailure|SourceIP/, `The login is wrong, or the account's firewall shuts this machine out. ${LOGIN}`],
+  [
+    /Authorization\w+Mismatch/,
+    'The login lacks a right. Give it the role Storage Blob Data Contributor, or a SAS with the permissions rwdl.',
+  ],
+  [/BlobArchived|BlobBeingRehydrated/, 'The object is archived. Rehydrate it, and remove the lifecycle rule that archives objects.'],
+];
+
+type Login = (request: HttpRequest) => Promise<SignedRequest>;
+
+export class AzureDialect implements Dialect {
+  readonly missingCode = 'BlobNotFound';
+  readonly #base: string;
+  readonly #login: Login;
+
+  constructor({ account, container }: AzureLocation, settings: StoreSettings) {
+    this.#base = new URL(`${settings.endpoint ?? `https://${account}.blob.core.windows.net`}/${container}`).href;
+    this.#login = loginOf(account, settings);
+  }
+
+  async sign(call: Call): Promise<SignedRequest> {
+    const parts = call.action === 'write' ? call.parts : undefined;
+    const headers = {
+      ...(parts && { 'content-length': lengthOf(parts), 'content-md5': await md5Of(parts), 'x-ms-blob-type': 'BlockBlob' }),
+      ...(call.action === 'read' && call.range !== undefined && { 'x-ms-range': call.range }),
+      'x-ms-date': new Date().toUTCString(),
+      'x-ms-version': VERSION,
+    };
+    return this.#login({ method: METHODS[call.action], url: this.#urlOf(call), headers, parts });
+  }
+
+  pageOf(body: Uint8Array): ListPage | undefined {
+    const root = rootOf(body, 'EnumerationResults');
+    if (root === undefined) return undefined;
+    const [blobs] = childrenOf(root, 'Blobs');
+    const objects = childrenOf(blobs, 'Blob').map((each) => ({
+      key: textAt(each, 'Name'),
+      bytes: Number(textAt(each, 'Properties', 'Content-Length')),
+      modifiedMs: Date.parse(textAt(each, 'Properties', 'Last-Modified')),
+    }));
+    const folders = childrenOf(blobs, 'BlobPrefix').map((each) => textAt(each, 'Name'));
+    return { objects, folders, token: textAt(root, 'NextMarker') || undefined };
+  }
+
+  adviceFor(code: string): string | undefined {
+    return CAUSES.find(([codes]) => codes.test(code))?.[1];
+  }
+
+  #urlOf(call: Call): URL {
+    if (call.action !== 'list') return new URL(`${this.#base}/${call.key}`);
+    const page = { prefix: call.key, maxresults: call.maxKeys, startFrom: call.after, marker: call.token };
+    return new URL(`${this.#base}?${queryOf({ restype: 'container', comp: 'list', delimiter: '/', ...page })}`);
+  }
+}
+
+function loginOf(account: string, { secretKey, token }: StoreSettings): Login {
+  if (secretKey && token) refuse('Azure takes a key or a SAS. Remove flotilla.remote.storage.secret.key or .token.');
+  if (secretKey) return sharedKey(account, secretKey.reveal());
+  if (token) return sharedAccess(token.reveal().replace(/^\?/, ''));
+  const identity = renewed(fetchAzureToken);
+  return async (request) => {
+    const bearer = await identity();
+    return { ...request, headers: { ...request.headers, authorization: `Bearer ${bearer}` }, secrets: [bearer] };
+  };
+}
+
+function sharedKey(account: string, text: string): Login {
+  const key =
+    fromBase64(text) ?? refuse("flotilla.remote.storage.secret.key is not base64. Set it to the account's key, not its connection string.");
+  return async (request) => {
+    const { method, url, headers } = request;
+    const own = Object.keys(headers).filter((name) => name.startsWith('x-ms-'));
+    const lines = [
+      method,
+      // A length of 0 is signed as an empty line.
+      ...SIGNED_HEADERS.map((name) => headers[name] || ''),
+      ...own.sort().map((name) => `${name}:${headers[name]}`),
+      `/${account}${url.pathname}`,
+      ...Array.from(url.searchParams, ([name, value]) => `${name.toLowerCase()}:${value}`).sort(),
+    ];
+    const signature = createHmac('sha256', key).update(lines.join('\n')).digest('base64');
+    return { ...request, headers: { ...headers, authorization: `SharedKey ${account}:${signature}` }, secrets: [signature] };
+  };
+}
+
+function sharedAccess(query: string): Login {
+  const signature = new URLSearchParams(query).get('sig');
+  if (!signature || query.includes('?'))
+    refuse('flotilla.remote.storage.token is not a SAS. Set it to the part of the SAS URL after its ?.');
+  return async (request) => {
+    const { href, search } = request.url;
+    return { ...request, url: new URL(`${href}${search === '' ? '?' : '&'}${query}`), secrets: [query, signature] };
+  };
+}
+
+function refuse(message: string): never {
+  throw new RemoteStorageError('refused', message);
+}

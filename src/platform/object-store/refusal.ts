@@ -1,0 +1,46 @@
+/** Turns a server's answer into an error that names the cause. */
+import { RemoteStorageError } from '../../base/object-store.ts';
+import { HIDDEN } from '../../base/secret.ts';
+import type { HttpResponse } from './http.ts';
+import { rootOf, textAt } from './xml.ts';
+
+/** S3 and Azure both refuse a signature whose time is further off. */
+const MAX_SKEW_MINUTES = 15;
+const MAX_QUOTED_LENGTH = 400;
+const TRANSIENT = /^(?:RequestTimeout|IncompleteBody|OperationAborted|BadDigest|InvalidDigest|Md5Mismatch)$/;
+const NOT_A_STORE = 'That is not the answer of a store. Check flotilla.remote.storage.endpoint and .path.style.';
+
+/** Empty if the answer has no error code. */
+export function codeOf({ body }: HttpResponse): string {
+  return textAt(rootOf(body, 'Error'), 'Code');
+}
+
+/** `failure` says what was tried, and `advice` is the dialect's. */
+export function refusalOf(
+  failure: string,
+  response: HttpResponse,
+  advice: string | undefined,
+  secrets: readonly string[],
+): RemoteStorageError {
+  const { status, body } = response;
+  const code = codeOf(response);
+  const said = quote(`${status} ${code} ${textAt(rootOf(body, 'Error'), 'Message')}`, secrets);
+  if ((status >= 500 && status !== 501) || status === 408 || status === 429 || TRANSIENT.test(code))
+    return new RemoteStorageError('unavailable', `${failure} (${said}). Try again.`);
+  const cause = clockAdvice(response, code) ?? advice ?? (code === '' ? NOT_A_STORE : "Check the store's settings.");
+  return new RemoteStorageError('refused', `${failure} (${said}). ${cause}`);
+}
+
+function clockAdvice({ status, headers }: HttpResponse, code: string): string | undefined {
+  const minutes = Math.round(Math.abs(Date.now() - Date.parse(headers.date ?? '')) / 60_000);
+  if (status === 403 && minutes >= MAX_SKEW_MINUTES)
+    return `This machine's clock differs from the store's by ${minutes} minutes. Correct it.`;
+  return code === 'RequestTimeTooSkewed' ? "This machine's clock differs from the store's. Correct it." : undefined;
+}
+
+/** Returns the first line of what a server said. Servers may repeat parts of the request. */
+export function quote(text: string, secrets: readonly string[]): string {
+  const forms = secrets.filter(Boolean).flatMap((secret) => [secret, encodeURIComponent(secret)]);
+  const [line = ''] = forms.reduce((rest, form) => rest.replaceAll(form, HIDDEN), text).split(/[\r\n]/);
+  return line.slice(0, MAX_QUOTED_LENGTH).replace(/[.\s]+$/, '');
+}

@@ -1,0 +1,21 @@
+/** Reads the answers of S3 and Azure. */
+import { parseXml, XmlElement } from '@rgrove/parse-xml';
+
+/** Returns undefined if the body is not XML, or its root has another name. */
+export function rootOf(body: Uint8Array, name: string): XmlElement | undefined {
+  try {
+    const { root } = parseXml(new TextDecoder().decode(body));
+    return root?.name === name ? root : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
+export function childrenOf(parent: XmlElement | undefined, name: string): XmlElement[] {
+  return parent?.children.filter((child): child is XmlElement => child instanceof XmlElement && child.name === name) ?? [];
+}
+
+/** Empty if there is no element at that path. */
+export function textAt(parent: XmlElement | undefined, ...path: readonly string[]): string {
+  return path.reduce((element, name) => childrenOf(element, name)[0], parent)?.text ?? '';
+}
