@@ -71,10 +71,13 @@ export async function finishJobs(client: Client, { state, deliverAt }: LeftJobs)
   ]);
 }
 
+/** A check that gets to use its topic leaves an id and ticks there, so the next one takes a new topic. */
+let usedTopics = 0;
+
 /** For brokers of any release. None may ignore an id, a schedule or a limit. The producer must outlast its refusals. */
 export async function checkJobFeatures(client: Client, producer: Producer, level: number): Promise<void> {
   const { queues, schedules } = client.admin;
-  const name = { topic: 'jobs-with-ids', group: 'limited' };
+  const name = { topic: `jobs-with-ids-${usedTopics}`, group: `limited-${usedTopics}` };
   const { topic, group } = name;
   await client.admin.createTopic({ name: topic, partitions: 1, replicas: 3, ifNotExists: true });
   const uses = {
@@ -90,6 +93,7 @@ export async function checkJobFeatures(client: Client, producer: Producer, level
     else await assert.rejects(use, { code }, `${what} is not refused at level ${level}`);
   }
   if (level < JOBS_LEVEL) return;
+  usedTopics++;
   await using queue = client.queue(topic, { group });
   for (const expected of ['first', 'tick']) {
     const [job] = await queue.receive(ONE);

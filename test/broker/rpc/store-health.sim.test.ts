@@ -1,4 +1,5 @@
 /** What health, metrics and a topic's description say about the store, with three production brokers in simulation. */
+import { hash } from 'node:crypto';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { sizesOf } from '../../../src/admin/layout.ts';
 import { metrics } from '../../../src/broker/metrics/metrics.ts';
@@ -150,4 +151,37 @@ it('a lost object is reported until it is put back, or its records are deleted',
     world.client.admin.deleteRecords([{ topic: 'orders', partition: 0, before: Number(/before (\d+)/.exec(named)?.[1]) }]),
   );
   await untilFindings([]);
+});
+
+it("the backup's age is shown, and a failing backup becomes late", async () => {
+  await configure({ 'flotilla.backup.interval.ms': '10s' });
+  await pass(30_000);
+  await untilFindings([]);
+  expect((await look()).store?.backupAgeMs).toBeLessThanOrEqual(10_000);
+  store.inject({ kind: 'refused', requests: ['put'], keys: /backup/ });
+  expect(await untilFindings(['backup-failing'])).toMatchObject([{ severity: 'notice', named: [expect.stringMatching(/refused/)] }]);
+  expect(await untilFindings(['backup-late', 'backup-failing'], 90_000)).toMatchObject([
+    { severity: 'degraded' },
+    { severity: 'degraded' },
+  ]);
+  expect(await metric('flotilla_backup_age_seconds')).toBeGreaterThan(70);
+  store.heal();
+  await untilFindings([]);
+});
+
+it('a partition without a leader is stale in the backup', async () => {
+  await world.settle(world.client.admin.createTopic({ name: 'single', partitions: 3, replicas: 1 }));
+  await pass(15_000);
+  world.cluster.kill(3);
+  expect(await untilFindings(['backup-stale'])).toMatchObject([{ count: 1, named: [expect.stringMatching(/^single\/\d \(as of 20/)] }]);
+  await restartThird({});
+  await untilFindings([]);
+});
+
+it('a secured broker warns of backups without a key', async () => {
+  const secured = { 'authorizer.class.name': 'StandardAuthorizer', 'super.users': 'User:ANONYMOUS' };
+  await restartThird(secured);
+  expect(await untilFindings(['backup-unencrypted'])).toMatchObject([{ severity: 'notice', named: ['broker 3'] }]);
+  await restartThird({ ...secured, 'flotilla.remote.storage.encryption.keys': hash('sha256', 'a key', 'base64') });
+  expect(await metric('flotilla_remote_problems', 'backup-unencrypted')).toBe(0);
 });

@@ -83,7 +83,7 @@ describe('entry codec', () => {
   test('an entry from a newer release is distinguished from corruption, and the error says what to do', () => {
     const entry = makeEntry({ ...GOLDEN, previous: CHAIN_START });
     for (const [at, value] of [
-      [20, 8],
+      [20, Math.max(...Object.values(EntryKind)) + 1],
       [21, 2],
       [21, 0],
     ] as const) {
