@@ -38,6 +38,8 @@ export interface ClusterOptions {
   readonly namespaces?: boolean | undefined;
   /** Whether brokers require TLS, logins and the cluster secret. */
   readonly secure?: boolean | undefined;
+  /** The loopback port of the store's server. */
+  readonly storePort?: number | undefined;
 }
 
 export class Cluster implements AsyncDisposable {
@@ -102,6 +104,7 @@ export class Cluster implements AsyncDisposable {
     const cluster = new Cluster(mkdtempSync(join(tmpdir(), 'flotilla-jepsen-')), layout, options);
     try {
       if (options.secure === true) await cluster.#secure();
+      if (options.storePort !== undefined) await cluster.#openStore(options.storePort);
       for (const id of [...cluster.ids, cluster.spare]) await cluster.#open(cluster.#ports(id), id);
       await Promise.all(cluster.ids.map((id) => cluster.broker(id).start()));
       return cluster;
@@ -269,6 +272,15 @@ export class Cluster implements AsyncDisposable {
     const { settings, login } = await makeSecurity(this.directory, [...new Set([this.#proxyHost, this.hostOf(this.#elsewhere)])]);
     this.#set = { ...settings, ...this.#set };
     this.login = login;
+    this.#configure();
+  }
+
+  /** A broker in a namespace can reach the store only through the proxy. Copies that run as another cluster are kept out. */
+  async #openStore(port: number): Promise<void> {
+    const node = this.#elsewhere + 1;
+    const from = (socket: Socket) => (this.#copies.size > 0 && this.#whoOpened(socket) === this.#elsewhere ? undefined : node);
+    const proxyPort = await this.network.listen(0, node, { host: LOOPBACK, port }, from);
+    this.#set = { ...this.#set, 'flotilla.remote.storage.endpoint': `http://${this.#proxyHost}:${proxyPort}` };
     this.#configure();
   }
 

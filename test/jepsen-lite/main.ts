@@ -35,6 +35,7 @@ const { values, positionals } = parseArgs({
     report: { type: 'string' },
     trace: { type: 'string', default: 'on' },
     secure: { type: 'boolean', default: false },
+    tiered: { type: 'boolean', default: false },
     ledger: { type: 'boolean', default: false },
     clusters: { type: 'string', default: '1' },
     help: { type: 'boolean', default: false },
@@ -55,6 +56,7 @@ npm run jepsen -- --nemesis pairs      run the least covered pairs for --minutes
                                        --burst N --rest N: send N records, then pause for N ms (default 3 and 4), to fit more clusters on a core
                                        every fourth seed is secure; with --secure, all are
 npm run jepsen -- --workload txn --isolation read_uncommitted   must fail, because its readers see aborted records
+npm run jepsen -- --tiered             move records to a real S3 server, and add the faults of "store" to a storm
 npm run jepsen -- ledger               show the coverage from "pairs", "alone" and runs with --ledger
 npm run jepsen -- check FILE           check a saved history; --report FILE writes a report page
 npm run jepsen -- summary DIRECTORY    write a page for each history in the directory, and an index
@@ -83,6 +85,7 @@ else if (isGoal(values.nemesis)) {
     isolation,
     set,
     secure,
+    tiered: values.tiered,
     history,
     report,
     ledger,

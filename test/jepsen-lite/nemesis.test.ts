@@ -23,7 +23,7 @@ describe('a list of nemeses', () => {
 
 describe('pairs', () => {
   const all = { machines: undefined, namespaces: undefined };
-  const pairs = possiblePairs({ brokers: 5, missing: all });
+  const pairs = possiblePairs({ brokers: 5, tiered: true, missing: all });
 
   test('are each there once, and none that is excluded', () => {
     expect(new Set(pairs).size).toBe(pairs.length);
@@ -37,6 +37,7 @@ describe('pairs', () => {
     expect(
       possiblePairs({ brokers: 3, missing: { ...all, machines: 'no compiler' } }).filter((pair) => pair.includes('power-cut')),
     ).toEqual([]);
+    expect(possiblePairs({ brokers: 3, missing: all }).filter((pair) => pair.includes('store'))).toEqual([]);
     expect(pairs).toContain('power-cut+ring');
     expect(pairs).toContain('kill+overload');
     expect(possiblePairs({ brokers: 3, secure: true, missing: all }).filter((pair) => pair.includes('overload'))).toEqual([]);

@@ -1,5 +1,5 @@
 /**
- * Schedules faults. A storm runs two concurrent sequences with one fault at a time each: one for the network and one for everything else. A
+ * Schedules faults. A storm runs concurrent sequences with one fault at a time each: for the network, the store, and everything else. A
  * row runs one fault or pair after another, each for a fixed time. The seed determines the faults, but the cluster's reaction is not
  * reproducible.
  */
@@ -13,6 +13,7 @@ import type { FaultLine } from './history.ts';
 const LEADER: readonly FaultName[] = ['kill-leader', 'pause-leader', 'swallow-leader', 'isolate-leader'];
 /** With three brokers, `reassign` leaves two replicas for a while, and another fault could destroy one of them. */
 const ONLY_BY_NAME: readonly FaultName[] = ['reassign'];
+const STORE = faultNames.filter((name) => faults[name].of === 'store');
 
 /** Names for groups of faults. */
 const families: Readonly<Record<string, readonly FaultName[]>> = {
@@ -22,8 +23,9 @@ const families: Readonly<Record<string, readonly FaultName[]>> = {
   clock: ['clock-jump', 'clock-strobe'],
   members: ['transfer', 'topics', 'join', 'away', 'replace'],
   copies: ['clone', 'backup', 'move'],
-  all: faultNames.filter((name) => ![...LEADER, ...ONLY_BY_NAME].includes(name)),
+  all: faultNames.filter((name) => ![...LEADER, ...ONLY_BY_NAME, ...STORE].includes(name)),
   leader: LEADER,
+  store: STORE,
 };
 
 export const nemesisNames: readonly string[] = [...faultNames, ...Object.keys(families)];
@@ -81,7 +83,7 @@ export async function injectFaults(
 ): Promise<void> {
   const alone = names.some((name) => LEADER.includes(name));
   const of = (target: Fault['of']) => names.filter((name) => faults[name].of === target);
-  const storms = alone ? [names] : [of('brokers'), of('network')].filter((some) => some.length > 0);
+  const storms = alone ? [names] : [of('brokers'), of('network'), of('store')].filter((some) => some.length > 0);
   await sideBySide(world, storms, kind, witness, signal);
 }
 

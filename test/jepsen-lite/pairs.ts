@@ -13,6 +13,7 @@ const WITH_MOST_DOWN = 'while most brokers are down, it is impossible to tell wh
 
 export const EXCLUDED: readonly { readonly pair: readonly [FaultName, FaultName]; readonly why: string }[] = [
   { pair: ['join', 'replace'], why: 'there is one spare broker' },
+  { pair: ['kill-store', 'pause-store'], why: 'there is one S3 server' },
   { pair: ['clock-jump', 'clock-strobe'], why: 'a machine has one clock' },
   { pair: ['reassign', 'wipe'], why: WITH_TWO_REPLICAS },
   { pair: ['reassign', 'rot'], why: WITH_TWO_REPLICAS },
@@ -32,6 +33,8 @@ export interface Capabilities {
   readonly brokers: number;
   /** Default: false. */
   readonly secure?: boolean;
+  /** Default: false. */
+  readonly tiered?: boolean | undefined;
   /** The reason why each capability is unavailable, if it is. */
   readonly missing: { readonly machines: string | undefined; readonly namespaces: string | undefined };
 }
@@ -54,8 +57,9 @@ export function possiblePairs(means: Capabilities): string[] {
 }
 
 /** Returns the reason why a fault cannot be injected, or undefined if it can. */
-export function unavailableReason(name: FaultName, { brokers, secure, missing }: Capabilities): string | undefined {
-  const { needs } = faults[name];
+export function unavailableReason(name: FaultName, { brokers, secure, tiered, missing }: Capabilities): string | undefined {
+  const { of, needs } = faults[name];
+  if (of === 'store' && !tiered) return 'it needs --tiered';
   if (needs === 'five') return brokers < 5 ? 'it needs five brokers' : undefined;
   if (needs === 'plaintext') return secure ? 'its clients cannot log in' : undefined;
   return needs && missing[needs];

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { type Client, connect } from '../../src/client/index.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
+import type { S3Server } from '../connectors/s3/server.ts';
 import { commitName } from '../sim/ledger.ts';
 import { Cluster } from './cluster.ts';
 import { attempt, type World } from './faults/fault.ts';
@@ -15,6 +16,7 @@ import { type FaultObserver, type FaultSet, injectFaults, type Nemesis, nemesisO
 import { type Capabilities, capabilitiesWith, nameOf, unavailableReason } from './pairs.ts';
 import { writeRunPage } from './report/commands.ts';
 import { report } from './report.ts';
+import { ColdRead, TIERED_SETTINGS, TIERED_WORKLOADS } from './tiers.ts';
 import { BrokerTrace } from './trace.ts';
 import type { Isolation } from './workers/reading.ts';
 import { startWorkload } from './workloads/index.ts';
@@ -40,6 +42,8 @@ export interface RunOptions {
   readonly set: readonly string[];
   /** With TLS, SCRAM, a secret between brokers and the authorizer. */
   readonly secure: boolean;
+  /** With tiered storage on a real S3 server. */
+  readonly tiered?: boolean | undefined;
   /** The history file. Default: in the cluster's directory, which is kept if the run fails. */
   readonly history: string | undefined;
   /** The file for the run's report page, if one is wanted. */
@@ -56,21 +60,15 @@ export interface RunOptions {
 export async function run(options: RunOptions): Promise<boolean> {
   const command = `npm run jepsen -- ${argumentsOf(options).join(' ')}`;
   console.log(command);
-  const means = { ...capabilitiesWith(options.brokers), secure: options.secure };
-  const all = nemesisOf(options.nemesis);
+  const means = { ...capabilitiesWith(options.brokers), secure: options.secure, tiered: options.tiered };
+  const all = plannedFaults(options);
   const nemesis = possible(options.share === undefined ? all : shareOf(all, options.share, options.seed), means);
-  const names = nemesis.steps.flat();
   const started = performance.now();
   const say = (text: string) => console.log(`${((performance.now() - started) / 1000).toFixed(1).padStart(6)} s  ${text}`);
   const trace = options.trace ? new BrokerTrace() : undefined;
-  await using cluster = await Cluster.start({
-    brokers: options.brokers,
-    port: options.port,
-    secure: options.secure,
-    set: [...new Set(names.flatMap((name) => faults[name].set ?? [])), ...options.set],
-    machines: names.some((name) => faults[name].needs === 'machines'),
-    namespaces: means.missing.namespaces === undefined,
-  });
+  await using servers = new AsyncDisposableStack();
+  const store = options.tiered ? await (await import('../connectors/s3/server.ts')).startS3(servers) : undefined;
+  await using cluster = await startCluster(options, nemesis.steps.flat(), means, store);
   const shared = means.missing.namespaces;
   const network = shared === undefined ? 'each in a network namespace of its own' : `all on one address (${shared})`;
   say(`${options.brokers} brokers serve in ${cluster.directory}; ${network}`);
@@ -101,16 +99,17 @@ export async function run(options: RunOptions): Promise<boolean> {
   await using client = await connect({ bootstrap: cluster.bootstrap, ...cluster.login });
   const ended = new AbortController();
   const watching = watchLeaders(client, workload.topic, history, ended.signal);
-  const world: World = { cluster, random, workload, client, frail: random.pick(cluster.ids), gaps, say };
+  const world: World = { cluster, store, random, workload, client, frail: random.pick(cluster.ids), gaps, say };
   const covered = await inflict(world, nemesis, { gaps, history }, options.seconds * 1000);
   say('all is healed; waiting for the cluster, then reading everything back');
-  const findings = await workload.finish();
+  const cold = store && new ColdRead();
+  const findings = await workload.finish(async () => cold?.prepare(client, workload.topic));
   ended.abort();
   await watching;
-  const failures = [...cluster.crashes, ...findings.failures, ...((await trace?.check(cluster)) ?? [])];
+  const failures = [...cluster.crashes, ...findings.failures, ...(cold?.failures ?? []), ...((await trace?.check(cluster)) ?? [])];
   history.close(failures);
   if (options.report !== undefined) await writeRunPage(file, options.report);
-  const valid = report({ ...findings, failures }, gaps);
+  const valid = report({ ...findings, summary: [...findings.summary, ...(cold?.summary ?? [])], failures }, gaps);
   if (valid) {
     trace?.remove();
     const { brokers } = options;
@@ -125,9 +124,29 @@ export async function run(options: RunOptions): Promise<boolean> {
   return valid;
 }
 
+function plannedFaults({ nemesis, tiered, workload }: RunOptions): Nemesis {
+  const given = nemesisOf(nemesis);
+  if (!tiered) return given;
+  if (!TIERED_WORKLOADS.includes(workload)) throw new Error(`--tiered works with the workloads ${TIERED_WORKLOADS.join(', ')}.`);
+  return given.kind === 'storm' ? nemesisOf(`${nemesis},store`) : given;
+}
+
+function startCluster(options: RunOptions, names: FaultSet, means: Capabilities, store: S3Server | undefined): Promise<Cluster> {
+  const ofStore = store === undefined ? [] : [...store.storeSettings, ...TIERED_SETTINGS];
+  return Cluster.start({
+    brokers: options.brokers,
+    port: options.port,
+    secure: options.secure,
+    set: [...new Set(names.flatMap((name) => faults[name].set ?? [])), ...ofStore, ...options.set],
+    storePort: store?.port,
+    machines: names.some((name) => faults[name].needs === 'machines'),
+    namespaces: means.missing.namespaces === undefined,
+  });
+}
+
 type Replayed = Pick<
   RunOptions,
-  'seed' | 'workload' | 'nemesis' | 'share' | 'seconds' | 'brokers' | 'burst' | 'restMs' | 'isolation' | 'set' | 'secure'
+  'seed' | 'workload' | 'nemesis' | 'share' | 'seconds' | 'brokers' | 'burst' | 'restMs' | 'isolation' | 'set' | 'secure' | 'tiered'
 >;
 
 /** Returns the arguments that repeat the run. */
@@ -143,10 +162,11 @@ export function argumentsOf({
   isolation,
   set,
   secure,
+  tiered,
 }: Replayed): string[] {
   const given = { seed, workload, nemesis, share, seconds, brokers, burst, rest: restMs, isolation };
   const single = Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, String(value)]));
-  return [...single, ...(secure ? ['--secure'] : []), ...set.flatMap((each) => ['--set', each])];
+  return [...single, ...(secure ? ['--secure'] : []), ...(tiered ? ['--tiered'] : []), ...set.flatMap((each) => ['--set', each])];
 }
 
 /** Removes and reports the faults that cannot be injected here. Throws if none are left. */

@@ -1,12 +1,15 @@
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { Client } from '../../../src/client/index.ts';
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
+import type { S3Server } from '../../connectors/s3/server.ts';
 import type { Cluster } from '../cluster.ts';
 import type { Gaps } from '../gaps.ts';
 import type { Workload } from '../workloads/workload.ts';
 
 export interface World {
   readonly cluster: Cluster;
+  /** Set in a run with `--tiered`. */
+  readonly store?: S3Server | undefined;
   readonly random: SeededRandom;
   readonly workload: Pick<Workload, 'topic' | 'group' | 'hasTransactions' | 'leader'>;
   /** For faults that use the cluster's own API. */
@@ -19,8 +22,8 @@ export interface World {
 }
 
 export interface Fault {
-  /** A storm runs one network fault and one broker fault at a time. */
-  readonly of: 'brokers' | 'network';
+  /** A storm runs one fault of each of these at a time. */
+  readonly of: 'brokers' | 'network' | 'store';
   /**
    * `machines` means injectable disk, power and clock faults, `namespaces` means network namespaces, `five` means five brokers, and
    * `plaintext` means brokers without TLS and logins.

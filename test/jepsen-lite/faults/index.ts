@@ -7,8 +7,9 @@ import { load } from './load.ts';
 import { members } from './members.ts';
 import { network } from './network.ts';
 import { processes } from './processes.ts';
+import { store } from './store.ts';
 
-const byName = { ...processes, ...network, ...disks, ...clocks, ...members, ...copies, ...load };
+const byName = { ...processes, ...network, ...disks, ...clocks, ...members, ...copies, ...load, ...store };
 
 export type FaultName = keyof typeof byName;
 

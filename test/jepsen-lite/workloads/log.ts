@@ -91,7 +91,7 @@ export class LogWorkload implements Workload {
     while (!signal.aborted && newest(...this.#newestSentAt) < from) await setTimeout(POLL_INTERVAL_MS);
   }
 
-  async finish(): Promise<LogFindings> {
+  async finish(beforeReadBack?: () => Promise<void>): Promise<LogFindings> {
     const healedAt = performance.now();
     await this.#recovers('a partition that acknowledges nothing', () =>
       this.#newestSentAt.flatMap((at, partition) => (at > healedAt ? [] : [`partition ${partition}`])),
@@ -108,6 +108,7 @@ export class LogWorkload implements Workload {
     await this.#recovers('a consumer that does not follow', () => this.#behind(ends, [1]));
     this.#stopConsuming.abort();
     await Promise.all(this.#consuming);
+    await beforeReadBack?.();
     await this.#readBack(ends);
     const summary = [...throughput.summary, ...this.#retries()];
     await this.#client.close();

@@ -96,13 +96,14 @@ export class TxnWorkload implements ControlledWorkload {
     while (!signal.aborted && this.#idleSince(from).length > 0) await setTimeout(REOPEN_AFTER_MS);
   }
 
-  async finish(): Promise<Findings> {
+  async finish(beforeReadBack?: () => Promise<void>): Promise<Findings> {
     const { recorder, isolation } = this.#shared;
     const healedAt = recorder.now();
     this.#failures.push(...(await recovers('a partition in which nothing commits', () => this.#idleSince(healedAt))));
     this.#stop.abort();
     await Promise.all(this.#workers.map((worker) => worker.kill()));
     const [settled] = await Promise.all([this.#observer.settle(this.#shared, TIMEOUT_MS), ...this.#work]);
+    await beforeReadBack?.();
     await this.#observer.readBack(this.#shared, isolation, READS_BACK);
     await Promise.all([this.#observer.close(), this.#client.close()]);
     const judged = recorder.judge();

@@ -48,8 +48,11 @@ export interface Workload {
   readonly hasTransactions?: boolean;
   /** Broker id of the leader of partition 0 of {@link topic}. Waits until there is one. */
   leader(): Promise<number>;
-  /** Waits a limited time for the cluster to recover, then stops, reads back and checks. Call once, after all faults are healed. */
-  finish(): Promise<Findings>;
+  /**
+   * Waits a limited time for the cluster to recover, then stops, reads back and checks. Call once, after all faults are healed.
+   * The workloads that can run with `--tiered` await `beforeReadBack`.
+   */
+  finish(beforeReadBack?: () => Promise<void>): Promise<Findings>;
 }
 
 /** A workload that also runs against Kafka. */
