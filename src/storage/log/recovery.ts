@@ -122,8 +122,9 @@ async function loadSegments(access: RecoveryContext, { names, synced, snapshot, 
   const tombstoneFloor = Math.max(snapshot?.tombstoneFloor ?? 0, await history.tombstoneFloor());
   // A snapshot without state, from an earlier release, is usable for recovery but not for a follower.
   const newestSnapshot = state && { lastIndex: state.index, nextOffset: state.nextOffset, remoteEndOffset: snapshot?.remote?.endOffset };
-  // A cleaned segment cannot be appended to.
-  if (active?.cleaned) segments.push(newSegment(access, { index: last.index + 1, offset: last.nextOffset, generation: 0 }));
+  // A cleaned segment cannot be appended to. Nor can the snapshot's last one, or a follower would refuse it as too long.
+  const isClosed = active !== undefined && (active.cleaned || (active.rowCount > 0 && snapshot?.lastIndex === last.index));
+  if (isClosed) segments.push(newSegment(access, { index: last.index + 1, offset: last.nextOffset, generation: 0 }));
   const storedTerms = history.terms.filter(({ index }) => index <= last.index);
   const terms = await withOffsets(storedTerms, segments, last.nextOffset);
   const applied = { terms, configuration, tombstoneFloor, remote, lastQueueIndex: history.lastQueueIndex };

@@ -279,3 +279,20 @@ describe('a snapshot from a leader', () => {
     expect(cuts - old).toBeGreaterThan(10);
   });
 });
+
+it('a replica passes on the snapshot that it has installed, after it has taken more entries', async () => {
+  const install = async (snapshot: LogSnapshot) => {
+    const storage = await follower(new Fixture());
+    const staging = await storage.stageSnapshot(A, snapshot.files);
+    await pull(snapshot, staging);
+    await staging.verify();
+    return { storage, opened: await storage.installSnapshot(A, { segmentBytes: 1e6 }, REPLICA) };
+  };
+  const { snapshot } = await leader();
+  const { storage, opened } = await install(snapshot);
+  const later = committed.slice(snapshot.lastIndex);
+  await storage.wal.append([write(later)]);
+  opened.log.append(later);
+  await opened.log.flush();
+  await expectInstalled((await install((await opened.log.openSnapshot())!)).opened, snapshot, 'passed on');
+});
