@@ -15,6 +15,7 @@ export type {
   RecordPlace as FindingPlace,
   SeenMark,
 } from '../contracts/flows.ts';
+export type { RestoredTopic, RestoreReport, StaleRestoredPartition } from '../contracts/restore.ts';
 export type { PartitionTiers, StoreHealth, StoreReport, TierSizes } from '../contracts/tiers.ts';
 export { partitionForKey } from '../record/partitioner.ts';
 export type { BatchHeader, Compression, CompressionName, Record, RecordHeader } from '../record/types.ts';
@@ -81,6 +82,7 @@ export type {
 export type { QuotaAdmin, QuotaChange } from './admin/quotas.ts';
 export { normalizeQuotaEntity } from './admin/quotas.ts';
 export type { OngoingReassignment, PartitionReassignment } from './admin/reassignments.ts';
+export type { RestoreOptions, RestoreProgress, RestoreSource, RestoreTopicOptions } from './admin/restore.ts';
 export type { ScheduledTopic } from './admin/scheduled-topics.ts';
 export type {
   ListSchedulesOptions,

@@ -16,6 +16,25 @@ export interface Target {
   readonly restarts: Readonly<Record<string, number>>;
 }
 
+export interface Stoppable extends Target {
+  readonly unfenced: number;
+}
+
+/** How many tasks exist or may still run. */
+export function taskCount({ tasks, unfenced }: Stoppable): number {
+  return Math.max(unfenced, tasks?.length ?? 0);
+}
+
+/** `stamp` is a number that no earlier change has had. */
+export function withdrawn<D extends Stoppable>(definition: D, stamp: number): D {
+  return { ...definition, generation: stamp, tasks: null, unfenced: taskCount(definition) };
+}
+
+/** A restore writes this change too. */
+export function stop<D extends Stoppable>(definition: D, stamp: number): D {
+  return definition.state === 'STOPPED' ? definition : { ...withdrawn(definition, stamp), revision: stamp, state: 'STOPPED' };
+}
+
 /** Identifies one run of a task, or of the connector itself if `task` is undefined. A job starts again when this changes. */
 export interface Run {
   /** The generation for a task, and the revision for a connector. */

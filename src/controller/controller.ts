@@ -7,7 +7,7 @@ import { type Environment, type Logger, randomBelow, type StateStore, type Timer
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type BrokerId, type ClusterId, randomUuid, type TopicId } from '../base/ids.ts';
 import { FEATURE_LEVEL, OPERATIONS_LEVEL } from '../metadata/feature-levels.ts';
-import type { BrokerRegistration, MetadataDelta, MetadataImage } from '../metadata/image.ts';
+import type { BrokerRegistration, MetadataDelta, MetadataImage, TopicImage } from '../metadata/image.ts';
 import { metadataMachine } from '../metadata/machine.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import type { MetadataStore } from '../metadata/view.ts';
@@ -81,6 +81,8 @@ export interface QuorumControllerOptions {
   /** Throws INVALID_CONFIG for an unknown key or an invalid value. `before` holds the previous settings, whose unknown keys may stay. */
   readonly validateTopicConfig: (configs: ReadonlyMap<string, string>, before?: ReadonlyMap<string, string>) => void;
   readonly validateBrokerConfigs: ValidateBrokerConfigs;
+  /** Returns the records that go with a topic's deletion. Not set if the cluster has no store. */
+  readonly tombstoneRecords?: ((image: MetadataImage, topic: TopicImage, atMs: number) => readonly MetadataRecord[]) | undefined;
   readonly transfer: TransferLeadership;
   /** See RaftHost.mayLead. */
   readonly mayLead: (broker: BrokerId) => boolean;
@@ -219,8 +221,10 @@ export class QuorumController implements Controller {
     signal: AbortSignal,
   ): Promise<{ topicId: TopicId; index: number }> {
     const { response, index } = await this.#runtime.run((image) => {
-      const { topicId } = findTopic(image, request);
-      return { records: [{ type: 'deleteTopic', topicId }], response: topicId };
+      const topic = findTopic(image, request);
+      const { topicId } = topic;
+      const tombstones = this.#options.tombstoneRecords?.(image, topic, this.#wallMs()) ?? [];
+      return { records: [{ type: 'deleteTopic', topicId }, ...tombstones], response: topicId };
     }, signal);
     return { topicId: response, index };
   }
@@ -327,6 +331,22 @@ export class QuorumController implements Controller {
     if (!validateOnly && response > 0) logger.info('operation.decided', { ...logged, index });
     this.#repairDue = true;
     return { index };
+  }
+
+  /** Commits what another part of this broker decides on the newest image, and resolves with those records. */
+  async commit(
+    decide: (image: MetadataImage, atMs: number) => readonly MetadataRecord[],
+    signal: AbortSignal,
+  ): Promise<readonly MetadataRecord[]> {
+    const { response } = await this.#runtime.run((image) => {
+      const records = decide(image, this.#wallMs());
+      return { records, response: records };
+    }, signal);
+    return response;
+  }
+
+  #wallMs(): number {
+    return Math.max(0, Math.floor(this.#options.environment.wallMs()));
   }
 
   async reportReplicas(report: ReplicaReport, signal: AbortSignal): Promise<{ readonly index: number }> {

@@ -17,7 +17,7 @@ import type { RecoverPartition } from './types.ts';
  * A margin for unreported elections. Leaders of the abandoned group may have had higher terms than any replica or the metadata knows.
  * Anyone who has seen such a leader must still regard the new group's leaders as newer.
  */
-const TERM_MARGIN = 1_000;
+export const TERM_MARGIN = 1_000;
 
 /**
  * Returns no records if the partition was already recovered from that replica.

@@ -24,9 +24,11 @@ export function createTopicRecord(image: MetadataImage, request: CreateTopic, dr
   return { type: 'createTopic', topicId, name: request.name, configs: request.configs, ...place(image, request, seed) };
 }
 
-/** Throws TOPIC_ALREADY_EXISTS. */
-export function refuseExisting({ topicIds }: MetadataImage, name: string): void {
+/** Throws TOPIC_ALREADY_EXISTS, or LEADER_NOT_AVAILABLE while a restore may still need the name. */
+export function refuseExisting({ topicIds, restore }: MetadataImage, name: string): void {
   if (topicIds.has(name)) throw new FlotillaError('TOPIC_ALREADY_EXISTS', `Topic '${name}' already exists.`);
+  if (restore?.isCopied === false)
+    throw new FlotillaError('LEADER_NOT_AVAILABLE', 'The cluster is being restored. If this lasts, run flotilla cluster restore again.');
 }
 
 /**
@@ -58,7 +60,7 @@ export function replicationFactorOf({ partitions }: TopicImage): number {
 }
 
 /** Throws INVALID_REPLICATION_FACTOR. */
-function place(
+export function place(
   image: MetadataImage,
   { partitions, replicas }: { readonly partitions: number; readonly replicas: number },
   seed: number,

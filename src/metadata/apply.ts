@@ -2,6 +2,7 @@
  * Applies records to an image, producing the next image and a delta. These functions are pure. Unchanged parts are shared, so the cost of
  * an entry depends on what it changes (plus one array of pointers per touched topic), not on the size of the cluster.
  */
+
 import { assert, must, unreachable } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import { KAFKA_PARITY_LEVEL } from './feature-levels.ts';
@@ -29,6 +30,7 @@ import type {
   SetTargetRecord,
   SetTargetsRecord,
 } from './records.ts';
+import { applyRestoresRecord, type RestoresImage } from './restores.ts';
 import { type SchemaIdsRecord, withSchemaId } from './schema-ids.ts';
 import { emptySecurity } from './security.ts';
 import { applySecurityRecord } from './security-apply.ts';
@@ -79,6 +81,7 @@ class ImageBuilder {
   #recovery: MetadataImage['recovery'];
   #security: MetadataImage['security'];
   #schemaIds: MetadataImage['schemaIds'];
+  #restores: RestoresImage;
   /** Copies of partitions that this entry changes. */
   readonly #partitions = new Map<TopicId, PartitionImage[]>();
   readonly #created = new Set<TopicId>();
@@ -106,6 +109,7 @@ class ImageBuilder {
     this.#recovery = image.recovery;
     this.#security = image.security;
     this.#schemaIds = image.schemaIds;
+    this.#restores = image;
   }
 
   apply(record: MetadataRecord): void {
@@ -169,6 +173,11 @@ class ImageBuilder {
         this.#controllers = { wanted: this.#controllers?.wanted ?? voters, voters, others };
         return;
       }
+      case 'setTombstone':
+      case 'removeTombstone':
+      case 'clusterRestore':
+        this.#restores = applyRestoresRecord(this.#restores, record);
+        return;
       case 'quorumRecovered': {
         const { type: _type, nextProducerId, ...recovery } = record;
         this.#recovery = recovery;
@@ -188,6 +197,10 @@ class ImageBuilder {
         return;
       case 'createTopic':
         this.#createTopic(record);
+        return;
+      case 'topicSource':
+        assert(this.#created.has(record.topicId), 'a topic has its source from the start', record.topicId);
+        this.#topics = this.#topics.with(record.topicId, { ...this.#topic(record.topicId), source: record.source });
         return;
       case 'deleteTopic':
         this.#deleteTopic(record.topicId);
@@ -248,6 +261,8 @@ class ImageBuilder {
       recovery: this.#recovery,
       security: this.#security,
       schemaIds: this.#schemaIds,
+      restore: this.#restores.restore,
+      tombstones: this.#restores.tombstones,
     };
     return {
       image,

@@ -1,7 +1,7 @@
 /**
  * The binary encoding of a complete image. It is used by the StateStore, and for followers that are further behind than the log reaches.
  *
- *   u8 format (9, or 8 below feature level 14, 7 below 13, 6 below 10, 5 below 9, 4 below 8, 3 below 5, 2 below 3, 1 below 2)
+ *   u8 format (10, or 9 below feature level 15, 8 below 14, 7 below 13, 6 below 10, 5 below 9, 4 below 8, 3 below 5, 2 below 3, 1 below 2)
  *   varint index, u8 formed, [uuid clusterId], varint featureLevel, varint nextReplicaId, varint nextProducerId
  *   varint brokers, for each by id:
  *     the body of a registerBroker record, u8 fenced
@@ -19,16 +19,19 @@
  *       from format 3: varint owedReplicas, varint recoveries, for each: varint groupGeneration, varint replicaId, varint brokerId,
  *         varint endOffset, varint lastTerm, varint leaderEpoch, varint atMs
  *     from format 6: the lagging replicas, as in lagging.ts
+ *     from format 10: its source, as in restores.ts
  *   from format 3:
  *     u8 hasControllers, [replicas wanted, voters, others], encoded as in the records setControllers and controllerMembers
  *     u8 hasRecovery, [the quorum's last recovery], encoded as in the record quorumRecovered but without nextProducerId
  *   from format 4: users, ACLs, quotas and delegation tokens, as in security-checkpoint.ts
  *   from format 6: the highest schema ids, as in schema-ids.ts, and the settings of groups, as in group-configs.ts
+ *   from format 10: the cluster's restore and the tombstones, as in restores.ts
  *
  * A partition's `replicas` are: varint count, for each: varint replicaId, varint index into the d disks.
  *
  * Everything is sorted, so equal images encode to equal bytes. Replicas rely on this to compare their states.
  */
+
 import { must } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import { ByteReader, ByteWriter, MalformedRecordError } from '../rsm/codec.ts';
@@ -40,6 +43,7 @@ import {
   OPERATIONS_LEVEL,
   SECURITY_LEVEL,
   TEAMS_LEVEL,
+  TIERS_LEVEL,
   WORKERS_LEVEL,
 } from './feature-levels.ts';
 import { noGroupConfigs, readGroupConfigs, writeGroupConfigs } from './group-configs.ts';
@@ -71,6 +75,7 @@ import {
   writeReplicas as writeReplicasWithDisks,
   writeRoles,
 } from './records.ts';
+import { readRestores, readSource, writeRestores, writeSource } from './restores.ts';
 import { readSchemaIds, writeSchemaIds } from './schema-ids.ts';
 import { emptySecurity } from './security.ts';
 import { readSecurity, writeSecurity } from './security-checkpoint.ts';
@@ -88,6 +93,7 @@ const WORKERS_FORMAT = 7;
 const TEAMS_FORMAT = 8;
 /** The same layout again. It keeps out the earlier releases, which do not check the feature level. */
 const JOBS_FORMAT = 9;
+const TIERS_FORMAT = 10;
 
 function formatOf(featureLevel: number): number {
   // Brokers of an earlier release cannot read later formats, and such brokers may exist until the feature level is raised.
@@ -98,7 +104,8 @@ function formatOf(featureLevel: number): number {
   if (featureLevel < KAFKA_PARITY_LEVEL) return MACHINES_FORMAT;
   if (featureLevel < WORKERS_LEVEL) return KAFKA_PARITY_FORMAT;
   if (featureLevel < TEAMS_LEVEL) return WORKERS_FORMAT;
-  return featureLevel < JOBS_LEVEL ? TEAMS_FORMAT : JOBS_FORMAT;
+  if (featureLevel < JOBS_LEVEL) return TEAMS_FORMAT;
+  return featureLevel < TIERS_LEVEL ? JOBS_FORMAT : TIERS_FORMAT;
 }
 
 export function encodeImage(image: MetadataImage): Uint8Array {
@@ -120,13 +127,14 @@ export function encodeImage(image: MetadataImage): Uint8Array {
   if (format >= SECURITY_FORMAT) writeSecurity(w, image.security);
   if (format >= KAFKA_PARITY_FORMAT) writeSchemaIds(w, image.schemaIds);
   if (format >= KAFKA_PARITY_FORMAT) writeGroupConfigs(w, image.groupConfigs);
+  if (format >= TIERS_FORMAT) writeRestores(w, image);
   return w.finish();
 }
 
 export function decodeImage(bytes: Uint8Array): MetadataImage {
   const r = new ByteReader(bytes);
   const format = r.u8();
-  if (format < FIRST_FORMAT || format > JOBS_FORMAT)
+  if (format < FIRST_FORMAT || format > TIERS_FORMAT)
     throw new MalformedRecordError(`Metadata checkpoint format ${format} is newer than this broker supports. Upgrade the broker.`);
   const index = r.varint();
   const clusterId = r.u8() === 0 ? undefined : (r.uuid() as ClusterId);
@@ -152,6 +160,7 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
   const security = format >= SECURITY_FORMAT ? readSecurity(r) : emptySecurity;
   const schemaIds = format >= KAFKA_PARITY_FORMAT ? readSchemaIds(r) : undefined;
   const groupConfigs = format >= KAFKA_PARITY_FORMAT ? readGroupConfigs(r) : noGroupConfigs;
+  const restores = format >= TIERS_FORMAT ? readRestores(r) : {};
   r.end();
   const numbers = { index, featureLevel, nextReplicaId, nextProducerId };
   return {
@@ -166,6 +175,7 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
     ...quorum,
     security,
     schemaIds,
+    ...restores,
   };
 }
 
@@ -233,6 +243,9 @@ function writeTopic(w: ByteWriter, topic: TopicImage, format: number): void {
     if (format >= OPERATIONS_FORMAT) writeRecoveries(w, partition);
   }
   if (format >= KAFKA_PARITY_FORMAT) writeLagging(w, topic.partitions);
+  if (format < TIERS_FORMAT) return;
+  w.u8(topic.source === undefined ? 0 : 1);
+  if (topic.source !== undefined) writeSource(w, topic.source);
 }
 
 function writeMoves(w: ByteWriter, { configuration, targetEpoch, target, failed }: PartitionImage, disks: DiskTable): void {
@@ -300,7 +313,8 @@ function readTopic(r: ByteReader, format: number): TopicImage {
   const configs = r.strings();
   const disks = Array.from({ length: r.count(17) }, () => ({ brokerId: r.varint() as BrokerId, directoryId: r.uuid() as DirectoryId }));
   const partitions = Array.from({ length: r.count(4) }, (_, partition) => readPartition(r, partition, disks, format));
-  return { topicId, name, configs, partitions: format >= KAFKA_PARITY_FORMAT ? readLagging(r, partitions) : partitions };
+  const topic = { topicId, name, configs, partitions: format >= KAFKA_PARITY_FORMAT ? readLagging(r, partitions) : partitions };
+  return format >= TIERS_FORMAT && r.u8() === 1 ? { ...topic, source: readSource(r) } : topic;
 }
 
 function readPartition(r: ByteReader, partition: number, disks: readonly Disk[], format: number): PartitionImage {

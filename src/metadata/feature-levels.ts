@@ -39,7 +39,10 @@ export const TEAMS_LEVEL = 13;
  * partition state 5, version 1 of record 1, and image format 9.
  */
 export const JOBS_LEVEL = 14;
-/** From this level on, records and backups may go to a bucket. Adds entries of the kind `remoteTier` and version 5 of snapshots. */
+/**
+ * From this level on, records and backups may go to a bucket. Adds entries of the kind `remoteTier`, version 5 of snapshots, records 45 to
+ * 48 and image format 10.
+ */
 export const TIERS_LEVEL = 15;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
 export const FEATURE_LEVEL = TIERS_LEVEL;

@@ -2,13 +2,15 @@
  * The cluster's metadata, as an immutable image built by applying the records of the metadata log (records.ts) in order. Every broker holds
  * an image and updates it with deltas. Modelled on Kafka's MetadataImage and MetadataDelta.
  */
+
 import { type Domains, domainsOf } from '../base/failure-domains.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import type { GroupConfigs } from './group-configs.ts';
+import type { RestoresImage, TopicSource } from './restores.ts';
 import type { SchemaIdsImage } from './schema-ids.ts';
 import type { SecurityImage } from './security.ts';
 
-export interface MetadataImage {
+export interface MetadataImage extends RestoresImage {
   /** The index of the last applied entry of the metadata log, or 0 if there is none. */
   readonly index: number;
   readonly clusterId: ClusterId | undefined;
@@ -116,6 +118,8 @@ export interface TopicImage {
   readonly configs: ReadonlyMap<string, string>;
   /** By partition number. */
   readonly partitions: readonly PartitionImage[];
+  /** Set if the topic was restored from a backup. */
+  readonly source?: TopicSource;
 }
 
 export interface PartitionImage {

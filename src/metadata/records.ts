@@ -49,6 +49,7 @@
  *   37    laggingReplicas      From feature level 9. See lagging.ts, which also adds an effect to records 3 and 4 from that level.
  *   38    groupConfigs         From feature level 9. See group-configs.ts.
  *   39 to 44                   From feature level 13: groups of users, revocations and owners (see security-records.ts)
+ *   45 to 48                   From feature level 15: restores, and the tombstones of deleted topics (see restores.ts)
  *
  * `replicas` is: varint count, for each: varint replicaId, varint brokerId, uuid directoryId.
  *
@@ -79,6 +80,7 @@ import {
   type ReplicaAssignment,
 } from './image.ts';
 import { type LaggingRecord, laggingBodies } from './lagging.ts';
+import { type RestoresRecord, restoresBodies, type TopicSourceRecord } from './restores.ts';
 import type { SchemaIdsRecord } from './schema-ids.ts';
 import { type SecurityRecord, securityBodies } from './security-records.ts';
 
@@ -113,6 +115,8 @@ export type MetadataRecord =
   | { readonly type: 'brokerMachine'; readonly brokerId: BrokerId; readonly machine: string }
   | QuorumRecoveredRecord
   | RecoverPartitionRecord
+  | TopicSourceRecord
+  | RestoresRecord
   | SecurityRecord;
 
 export interface RegisterBrokerRecord extends BrokerRegistrationInfo {
@@ -387,6 +391,7 @@ const bodies: BodyCodecs<MetadataRecord> = {
   ...securityBodies,
   ...laggingBodies,
   ...groupConfigsBodies,
+  ...restoresBodies,
   brokerMachine: {
     number: 35,
     write: (w, r) => w.varint(r.brokerId).string(r.machine),

@@ -33,7 +33,8 @@ export function sameSecurity(a: SecurityImage, b: SecurityImage): boolean {
   return one.length === other.length && one.every((byte, at) => byte === other[at]);
 }
 
-function* recordsOf(security: SecurityImage): Generator<SecurityRecord> {
+/** The records that build this state. */
+export function* recordsOf(security: SecurityImage): Generator<SecurityRecord> {
   const { users, acls, quotas, tokens, revocations, memberships, claims, settingOwners } = security;
   for (const [user, credentials] of sorted(users)) for (const credential of credentials) yield { type: 'setCredential', user, credential };
   for (const [, acl] of sorted(acls)) yield { type: acl.isConfirmed ? 'addGroupAcl' : 'addAcl', acl };

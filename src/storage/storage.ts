@@ -8,6 +8,7 @@
  *   DIR/tails/0000000001.tails …                              the small tails of many replicas (tails/shared-tails.ts)
  *   DIR/quarantine/TOPICID-PARTITION.GENERATION.INCARNATION/  deleted and replaced replicas, purged after a delay (directory/quarantine.ts)
  */
+
 import { must } from '../base/assert.ts';
 import type { Disk, Environment, Logger } from '../base/environment.ts';
 import { FlotillaError, once, sentenceOf } from '../base/errors.ts';
@@ -40,6 +41,7 @@ import { CROWDED_LOGS, type HoldSettings, SegmentWriter } from './log/segment-wr
 import type { Checksums } from './payload.ts';
 import { SegmentsRepair } from './repair/log-repair.ts';
 import { readSnapshot, releaseState } from './snapshot/record.ts';
+import type { SeedDirectory } from './snapshot/seed.ts';
 import { StagedSnapshot } from './snapshot/staged.ts';
 import { recoverRuns } from './tails/recovery.ts';
 import { SharedTails } from './tails/shared-tails.ts';
@@ -329,9 +331,14 @@ export class BrokerStorage implements Storage {
   }
 
   async stageSnapshot(group: GroupKey, files: readonly SnapshotFile[]): Promise<StagedSnapshot> {
-    const { crc32, crc32c } = this.#options;
-    const directory = this.#directories.stagedPathOf(group);
-    return StagedSnapshot.open(this.#segmentDisk, directory, directoryNameOf(group), files, { crc32, crc32c });
+    const { disk, directory, checksums } = this.stagingOf(group);
+    return StagedSnapshot.open(disk, directory, directoryNameOf(group), files, checksums);
+  }
+
+  /** Where {@link installSnapshot} expects the snapshot. */
+  stagingOf(group: GroupKey): SeedDirectory {
+    const { disk, checksums } = this.#shared;
+    return { disk, directory: this.#directories.stagedPathOf(group), group: directoryNameOf(group), checksums };
   }
 
   async installSnapshot(group: GroupKey, settings: LogSettings, replicaId: ReplicaId): Promise<OpenedLog> {

@@ -350,6 +350,7 @@ export class FakeCluster {
       | 'quotas'
       | 'schemas'
       | 'survey'
+      | `restore${string}`
       | 'growTopic'
       | 'whoAmI'
       | `${string}Transaction${string}`

@@ -1,4 +1,5 @@
 /** Every disk and wire format, with how the current code writes and reads an example of it. */
+
 import { concat } from '../../src/base/bytes.ts';
 import type { ReplicaId } from '../../src/base/ids.ts';
 import { ProducerState } from '../../src/broker/partition/producer-state.ts';
@@ -63,6 +64,7 @@ import { NUMBERED_FRAMES } from './numbered-frames.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
 import { fenceFormats } from './queue-fences.ts';
 import { queueFormats } from './queues.ts';
+import { restoreFormats } from './restores.ts';
 import { scheduleFormats } from './schedules.ts';
 import { SHARED_FILES } from './shared-files.ts';
 import { snapshotFormats } from './snapshots.ts';
@@ -189,6 +191,7 @@ export const formats: readonly Format[] = [
   ...workersFormats,
   ...teamsFormats,
   ...featureLevelFormats,
+  ...restoreFormats,
   ...queueFormats,
   ...jobIdFormats,
   ...fenceFormats,

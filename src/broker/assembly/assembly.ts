@@ -11,6 +11,7 @@ import { assembleMembership } from './membership.ts';
 import { assemblePartitions } from './partitions.ts';
 import { joinQuorum } from './quorum.ts';
 import { assembleTiers } from './remote.ts';
+import { assembleSweep } from './restore.ts';
 import { assembleSchemas } from './schemas.ts';
 import { assembleSecurity } from './security.ts';
 import { type BrokerComponents, observeComponents, readinessOfComponents, serveClients, serveHealth } from './services.ts';
@@ -45,6 +46,7 @@ export async function assemble(options: AssemblyOptions): Promise<Assembly> {
   followSettings(components);
   addParts(components);
   assembleBackups(components);
+  assembleSweep(assemblyContext, hosted.broker, quorum.quorum);
   await parts.start();
   return {
     ...components,

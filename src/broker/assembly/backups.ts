@@ -26,7 +26,7 @@ export function assembleBackups({ assemblyContext, hosted, quorum: { quorum }, u
     },
   });
   const leading = () => (quorum.controller?.active ? quorum.replica : undefined);
-  const backups = new Backups({ ...shared, metadata, log, clock, leading, callPeer: others.callBackupPeer });
+  const backups = new Backups({ ...shared, metadata, log, clock, leading, callPeer: others.callPeer });
   parts.add('cuts', participant);
   broker.backups = parts.add('backups', backups);
   dispatcher.addUnary(...backupPeerHandlers(broker, participant, backups));

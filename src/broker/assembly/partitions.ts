@@ -25,6 +25,7 @@ import { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { AssemblyContext } from './context.ts';
 import { assembleQueues } from './queues.ts';
 import { assembleRemoteStorage } from './remote.ts';
+import { assembleRestore, type RestoreComponents } from './restore.ts';
 import { assembleSchedules } from './schedules.ts';
 import { assembleTransactions, type TransactionComponents } from './transactions.ts';
 
@@ -39,6 +40,7 @@ export interface HostedPartitions extends ClusterContext, TransactionComponents 
   readonly queues: QueueHost;
   readonly schedules: ScheduleHost;
   readonly queueLimits: LimitOperations;
+  readonly restore: RestoreComponents;
 }
 
 export function assemblePartitions(assemblyContext: AssemblyContext): HostedPartitions {
@@ -72,7 +74,16 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   const others = new BrokerChannels({ brokerId, connect, environment, addressOf: (id) => addressOf(metadata.image, localBroker, id) });
   const transactions = assembleTransactions(assemblyContext, { partitions, groups: coordinators, others, clock });
   const remote = assembleRemoteStorage(assemblyContext, clock);
-  const assignedReplicas = assignReplicas(assemblyContext, { partitions, hotKeys, coordinators, diskMonitor, remote, ...transactions });
+  const restore = assembleRestore(assemblyContext, remote, () => diskMonitor.checkRecords());
+  const assignedReplicas = assignReplicas(assemblyContext, {
+    partitions,
+    hotKeys,
+    coordinators,
+    diskMonitor,
+    remote,
+    restore,
+    ...transactions,
+  });
   const parts: Omit<BrokerContext, 'config'> = {
     partitions,
     assignedReplicas,
@@ -104,7 +115,7 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   const queueLimits = new LimitOperations({ broker, coordinators, others, host: (): QueueHost => queues });
   const queues = assembleQueues(assemblyContext, { broker, others }, settingsOf, queueLimits);
   const schedules = assembleSchedules({ broker, others }, assemblyContext.decisionHold);
-  return { broker, others, clock, coordinators, diskMonitor, queues, queueLimits, schedules, ...transactions };
+  return { broker, others, clock, coordinators, diskMonitor, queues, queueLimits, schedules, restore, ...transactions };
 }
 
 function admissionOf({ options, dynamic, host, raft, parts }: AssemblyContext): Admission {
@@ -147,6 +158,7 @@ function assignReplicas(
     readonly coordinators: GroupCoordinators;
     readonly diskMonitor: DiskMonitor;
     readonly remote: RemoteStorage | undefined;
+    readonly restore: RestoreComponents;
   },
 ): AssignedReplicas {
   const { partitions, hotKeys, coordinators, transactionCoordinators, diskMonitor } = components;
@@ -170,6 +182,7 @@ function assignReplicas(
     checkRoom: () => diskMonitor.checkRecords(),
     hotKeys,
     remote: components.remote?.reader,
+    seeder: components.restore.seeder,
     outdated,
     log,
     machineOf: (topic, partition) => (topic === TRANSACTIONS_TOPIC ? transactionCoordinators : coordinators).machineOf(topic, partition),

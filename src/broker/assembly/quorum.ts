@@ -1,4 +1,5 @@
 /** Assembles this broker's part in the metadata quorum, and the route to the active controller. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, METADATA_GROUP, type TopicId } from '../../base/ids.ts';
 import { QuorumController } from '../../controller/controller.ts';
@@ -14,6 +15,7 @@ import { MetadataQuorum } from '../membership/metadata-quorum.ts';
 import { transferLeadershipOf } from '../operations/cluster/transfer-leadership.ts';
 import type { ControllerContext } from '../operations/decisions.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
+import { tombstoneRecords } from '../restore/tombstones.ts';
 import { checkSchemasLevel } from '../schemas/level.ts';
 import type { AssemblyContext } from './context.ts';
 
@@ -98,6 +100,7 @@ function openController(assemblyContext: AssemblyContext, cluster: ClusterContex
       if (validation !== undefined && validation !== before?.get(SCHEMA_VALIDATION)) checkSchemasLevel(metadata.image, SCHEMA_VALIDATION);
     },
     validateBrokerConfigs: (image, set, after) => validateDynamicConfig(config, image, set, after),
+    tombstoneRecords: broker.remote && tombstoneRecords,
     transfer: (topicId: TopicId, partition: number, to: BrokerId, timeoutMs: number) =>
       transferLeadershipOf(cluster, topicId, { timeoutMs, forwarded: false, signal: undefined }, { partition, to }),
     mayLead: (brokerId: BrokerId) => assemblyContext.host.mayLead(brokerId),

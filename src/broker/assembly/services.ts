@@ -35,6 +35,7 @@ import { produceHandler } from '../rpc/produce-stream.ts';
 import { queueAdminHandlers } from '../rpc/queue-admin.ts';
 import { limitHandlers } from '../rpc/queue-limits.ts';
 import { workerHandlers } from '../rpc/queue-workers.ts';
+import { restoreHandlers } from '../rpc/restores.ts';
 import { scheduleHandlers } from '../rpc/schedules.ts';
 import { schemaHandlers } from '../rpc/schemas.ts';
 import { scrubHandler } from '../rpc/scrub.ts';
@@ -46,6 +47,7 @@ import type { AssemblyContext } from './context.ts';
 import type { Membership } from './membership.ts';
 import type { HostedPartitions } from './partitions.ts';
 import type { Quorum } from './quorum.ts';
+import { activeController } from './restore.ts';
 import type { SchemaComponents } from './schemas.ts';
 import type { SecurityComponents } from './security.ts';
 import type { Upkeep } from './upkeep.ts';
@@ -159,6 +161,8 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
   const { dispatcher, host, dynamic } = assemblyContext;
   const { broker: context, groups, shareGroups, deliveries, transactions, schemas } = operations;
   const ofGroups = groupHandlers(context, groups);
+  const { sources, seeder } = hosted.restore;
+  const restoring = { operations, sources, coordinators: hosted.coordinators, controller: () => activeController(quorum.quorum) };
   dispatcher.addStreams(
     produceHandler(context),
     fetchHandler(context),
@@ -169,7 +173,7 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
     listOffsetsHandler(context),
     ...surveyHandlers(context),
     scrubHandler(context, upkeep.scrubber, host),
-    createBackupHandler(quorum, hosted.others.callBackupPeer),
+    createBackupHandler(quorum, hosted.others.callPeer),
     describeConfigsHandler(hosted, dynamic),
     ...adminHandlers({ ...hosted, ...quorum, host }),
     ...securityHandlers(security.context),
@@ -177,6 +181,7 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
     ...workerHandlers(context, deliveries, shareGroups),
     ...queueAdminHandlers(operations),
     ...jobHandlers(operations),
+    ...restoreHandlers(restoring, hosted.others, seeder),
     ...scheduleHandlers(context, hosted.schedules, all.membership.offsetsTopic),
     ...limitHandlers(context, hosted.queueLimits),
     ...transactionHandlers(context, transactions),

@@ -1,5 +1,7 @@
 /** Assembles the background work on logs: retention, compaction, scrubbing and the expiry of producers. */
+
 import { segmentsOfTopic } from '../operations/topics/describe-topic.ts';
+import { isRetentionPaused } from '../restore/retention-pause.ts';
 import type { PeriodicTask } from '../time/periodic-task.ts';
 import { Cleaner } from '../upkeep/cleaner.ts';
 import { producerExpiry } from '../upkeep/producer-expiry.ts';
@@ -24,7 +26,7 @@ export function assembleUpkeep(assemblyContext: AssemblyContext, hosted: HostedP
   const { partitions } = broker;
   const retention = new Retention({
     partitions,
-    keptFrom: (partition) => hosted.queues.keptFrom(partition),
+    keptFrom: (partition) => (isRetentionPaused(broker.metadata.image, partition, clock) ? 0 : hosted.queues.keptFrom(partition)),
     segmentsOf: (topic, signal) => segmentsOfTopic(hosted, topic, signal),
     environment,
     clock,

@@ -1,9 +1,11 @@
 /** Decides when the active controller makes a backup, and when it deletes old ones. */
+
 import { abortable } from '../../base/abort.ts';
 import { exponentialMs } from '../../base/backoff.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { TIERS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { Replica } from '../../raft/types.ts';
+import { isBeingRestored } from '../partition/seeding.ts';
 import { DELAY_PRECISION } from '../remote/horizon.ts';
 import { within } from '../time/deadline.ts';
 import { PeriodicTask } from '../time/periodic-task.ts';
@@ -115,9 +117,12 @@ export class Backups {
     return this.#tenure;
   }
 
-  /** A new cluster may be waiting for a restore, and its backups would be the newest in the bucket. */
+  /** A new cluster may be waiting for a restore or be in one, and its backups would be the newest in the bucket. */
   #isEmpty({ series }: Tenure): boolean {
-    return series.newest === undefined && usersTopics(this.#options.metadata.image).length === 0;
+    const { metadata, environment } = this.#options;
+    return (
+      series.newest === undefined && (usersTopics(metadata.image).length === 0 || isBeingRestored(metadata.image, environment.wallMs()))
+    );
   }
 
   #dueInMs(): number {

@@ -2,8 +2,10 @@
  * Deletes old roots, and then the packs that no root names. It decides from listings alone. A new root names only packs of the newest root
  * and packs with a later time in their names, and both stay. So a deposed controller may finish its pass.
  */
+
 import { concurrently } from '../../base/concurrently.ts';
 import { isObjectLost } from '../../base/object-store.ts';
+import { awaitedSources } from '../partition/seeding.ts';
 import { backupIdOf, backupKey, backupsFolder, packNameOf, packsFolder, timeOfId } from '../remote/keys.ts';
 import type { BackupContext } from './context.ts';
 import { oldestStaleMs } from './status.ts';
@@ -11,7 +13,7 @@ import { readRoot } from './stored.ts';
 
 const CONCURRENT_READS = 8;
 
-type ExpiryContext = Pick<BackupContext, 'clusterId' | 'buckets' | 'config' | 'signal'>;
+type ExpiryContext = Pick<BackupContext, 'clusterId' | 'buckets' | 'config' | 'metadata' | 'signal'>;
 
 interface ListedRoot {
   readonly id: string;
@@ -56,7 +58,9 @@ export async function expireBackups(context: ExpiryContext, nowMs: number): Prom
 
 /** The backup that a stale entry comes from stays, because the remote tier keeps its objects only for the oldest backup's time. */
 async function expiredRoots(context: ExpiryContext, roots: readonly ListedRoot[], beforeMs: number): Promise<Set<ListedRoot>> {
-  const expired = roots.filter(({ modifiedMs }) => modifiedMs < beforeMs);
+  // A deleted topic that is being restored has no other copy yet.
+  const inUse = new Set(awaitedSources(context.metadata.image).map(({ backupId }) => backupId));
+  const expired = roots.filter(({ id, modifiedMs }) => modifiedMs < beforeMs && !inUse.has(id));
   const oldestKept = roots.find(({ modifiedMs }) => modifiedMs >= beforeMs);
   if (expired.length === 0 || oldestKept === undefined) return new Set(expired);
   const sinceMs = oldestStaleMs((await readUnlessLost(context, oldestKept))?.stale ?? []);

@@ -38,7 +38,7 @@ import { metadataLogSettings } from './metadata-quorum.ts';
 
 /** More ids than the lost entries can have allocated. */
 const LOST_REPLICA_IDS = 1_000_000;
-const LOST_PRODUCER_IDS = 1_000_000_000;
+export const LOST_PRODUCER_IDS = 1_000_000_000;
 const READ_BYTES = 1 << 20;
 
 export interface RecoveryOptions {

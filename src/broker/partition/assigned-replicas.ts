@@ -3,6 +3,7 @@
  * Removes replicas whose topic was deleted or whose partition no longer lists them. Changes are sequential per partition and concurrent
  * across partitions.
  */
+import { must } from '../../base/assert.ts';
 import { exponentialMs } from '../../base/backoff.ts';
 import type { Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
@@ -27,10 +28,11 @@ import { withNeededSettings } from '../config/protected-topics.ts';
 import { ChangeQueue } from './change-queue.ts';
 import { configOfPartition } from './min-insync.ts';
 import { replicaMovedError, replicaReplacedError } from './not-leader.ts';
-import { isDamaged, type OpenPartitionOptions, openPartition, type PartitionObservers } from './open-partition.ts';
+import { isDamaged, type OpenPartitionOptions, openPartition, type PartitionObservers, type ReplicaToOpen } from './open-partition.ts';
 import { needsDistrust, type OutdatedCopy } from './outdated-copy.ts';
 import type { Partition } from './partition.ts';
 import type { Partitions } from './partitions.ts';
+import { awaitsSeed, type ReplicaSeeder, type Seeding } from './seeding.ts';
 import { adoptOrDeleteOldData } from './succession.ts';
 import { TotalsByTopic } from './topic-totals.ts';
 
@@ -57,6 +59,8 @@ export interface AssignedReplicasOptions extends OpenPartitionOptions {
   readonly metadata: MetadataView;
   /** Read on each use. See {@link AssignedReplicas.reconfigure}. */
   readonly topicDefaults: TopicConfig;
+  /** Needed for restored topics. */
+  readonly seeder?: ReplicaSeeder;
   /** Set if the data directory is an outdated copy. */
   readonly outdated?: OutdatedCopy | undefined;
   readonly log: Logger;
@@ -104,6 +108,8 @@ interface Slot {
   retries: number;
   /** See {@link AssignedReplicas.opening}. */
   awaited: Awaited | undefined;
+  /** It runs outside the queue of changes, so a slow bucket holds up no other replica. The slot's next change ends it. */
+  seeding: Seeding | undefined;
 }
 
 interface Awaited {
@@ -161,6 +167,7 @@ export class AssignedReplicas {
     this.#retries.close();
     this.#unsubscribe?.();
     await this.#changes.clear();
+    await Promise.all([...this.#slots.values()].flatMap(({ seeding }) => seeding?.stop() ?? []));
     for (const slot of this.#slots.values()) slot.awaited?.settle();
     for (const partition of this.#options.partitions.all())
       partition.state.close(new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'This broker is stopping. Refresh metadata and try again.'));
@@ -204,11 +211,11 @@ export class AssignedReplicas {
     return this.#changes.length;
   }
 
-  /** How many assigned replicas are neither open nor known to be broken. */
+  /** How many assigned replicas are not open, unless they are known to be broken or wait for a backup. */
   get unopened(): number {
     let count = 0;
-    for (const { opened, failure, wanted, group } of this.#slots.values())
-      if (opened === undefined && failure === undefined && typeof wanted === 'object' && !this.#failed.has(group)) count++;
+    for (const { opened, failure, seeding, wanted, group } of this.#slots.values())
+      if ((opened ?? failure ?? seeding) === undefined && typeof wanted === 'object' && !this.#failed.has(group)) count++;
     return count;
   }
 
@@ -334,6 +341,7 @@ export class AssignedReplicas {
         failure: undefined,
         retries: 0,
         awaited: undefined,
+        seeding: undefined,
       };
       this.#slots.set(key, slot);
     }
@@ -368,6 +376,8 @@ export class AssignedReplicas {
     const { wanted } = slot;
     let done = false;
     let failed = false;
+    if (slot.seeding !== undefined) await slot.seeding.stop();
+    slot.seeding = undefined;
     try {
       if (typeof wanted === 'object') await this.#reconcile(slot, wanted);
       else if (await this.#mayRemove(slot, wanted)) {
@@ -453,7 +463,9 @@ export class AssignedReplicas {
     if (needsDistrust(partition.replicas)) this.#options.outdated?.checkOwn(group, replicaId);
     if (partition.failed.includes(replicaId)) await this.#checkHeld(group, replicaId);
     const config = configOfPartition(this.#configOf(topic), partition);
-    const opened = await openPartition(this.#options, this.#observers, { ...wanted, group, config, latest });
+    const replica = { ...wanted, group, config, latest };
+    if (awaitsSeed(topic, partition) && (await this.#beginSeeding(slot, replica))) return;
+    const opened = await openPartition(this.#options, this.#observers, replica);
     slot.opened = opened;
     this.#held.set(partitionKeyOf(group), group);
     partitions.show(opened);
@@ -466,6 +478,18 @@ export class AssignedReplicas {
     if (opened.replica.quarantined !== undefined) this.#hide(slot, replicaReplacedError(opened));
     this.#leadershipChanged(opened);
     log.debug('partition.opened', { topic: topic.name, partition: partition.partition, replicaId });
+  }
+
+  /** Resolves with false if the replica can open now. */
+  async #beginSeeding(slot: Slot, replica: ReplicaToOpen): Promise<boolean> {
+    slot.seeding = await must(this.#options.seeder, 'a broker has a seeder').begin(replica, {
+      failed: (error) => {
+        slot.failure = error;
+      },
+      ended: () => this.#enqueue(slot),
+    });
+    if (slot.seeding !== undefined) this.#held.set(partitionKeyOf(replica.group), replica.group);
+    return slot.seeding !== undefined;
   }
 
   /**

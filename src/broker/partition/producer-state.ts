@@ -184,6 +184,12 @@ export class ProducerState {
     this.#transactions.committed(this.#committedOffset);
   }
 
+  /** Forgets the batches and markers of the producers with a lower id, as if they had expired. None may be in a transaction. */
+  forgetBelow(firstId: number): void {
+    for (const { producerId } of this.lastBatches()) if (producerId < firstId) this.#producers.delete(producerId);
+    this.#transactions?.forgetMarkersBelow(firstId);
+  }
+
   /** Advances past a batch without a producer. */
   advance(nextOffset: number): void {
     if (nextOffset > this.#nextOffset) this.#nextOffset = nextOffset;

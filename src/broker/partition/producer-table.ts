@@ -77,16 +77,19 @@ export class ProducerTable<V> {
     const wasRecent = this.#recent.delete(producerId);
     this.#recent.set(producerId, value);
     if (wasRecent) return;
+    this.#deletePacked(producerId);
+    for (let tries = 0; tries < PACKED_TOGETHER && this.#recent.size > RECENT_PRODUCERS; tries++) this.#packOldest();
+  }
+
+  delete(producerId: number): void {
+    if (!this.#recent.delete(producerId)) this.#deletePacked(producerId);
+  }
+
+  #deletePacked(producerId: number): void {
     for (const generation of this.#generations) {
       const key = keyOf(producerId);
       if (generation.records.get(key) !== undefined) generation.records = generation.records.without(key);
     }
-    for (let tries = 0; tries < PACKED_TOGETHER && this.#recent.size > RECENT_PRODUCERS; tries++) this.#packOldest();
-  }
-
-  /** The producer must be recent. */
-  delete(producerId: number): void {
-    this.#recent.delete(producerId);
   }
 
   /** The packed producers, and then the recent ones. The iteration may pause: later changes do not affect it. */

@@ -157,6 +157,11 @@ export class TransactionState {
     this.#aborted = this.#aborted.without(isGone);
   }
 
+  /** See ProducerState.forgetBelow. */
+  forgetMarkersBelow(firstId: number): void {
+    for (const { producerId } of this.#markers.values()) if (producerId < firstId) this.#markers.delete(producerId);
+  }
+
   /** See ProducerState.expire. */
   expire(nowMs: number, expirationMs: number): void {
     this.#markers.expire(nowMs, Math.max(expirationMs, MIN_MARKER_EXPIRATION_MS));

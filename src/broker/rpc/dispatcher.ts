@@ -16,6 +16,7 @@ import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { Jobs } from '../../gen/flotilla/v1/jobs_pb.ts';
 import { QueuePeers, Queues } from '../../gen/flotilla/v1/queue_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
+import { RestorePeers, Restores } from '../../gen/flotilla/v1/restore_pb.ts';
 import { SchedulePeers, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
 import { Schemas } from '../../gen/flotilla/v1/schema_pb.ts';
 import { SchemaPeers } from '../../gen/flotilla/v1/schema_peers_pb.ts';
@@ -38,11 +39,13 @@ const services: readonly DescService[] = [
   Admin,
   Security,
   Backups,
+  Restores,
   Controller,
   Raft,
   TransactionPeers,
   SchemaPeers,
   BackupPeers,
+  RestorePeers,
   QueuePeers,
   SchedulePeers,
 ];
@@ -54,6 +57,7 @@ export const isBetweenBrokers = ({ parent }: DescMethod) =>
   parent === TransactionPeers ||
   parent === SchemaPeers ||
   parent === BackupPeers ||
+  parent === RestorePeers ||
   parent === QueuePeers ||
   parent === SchedulePeers;
 

@@ -1,6 +1,6 @@
 /** Calls other brokers, over one channel per broker that is opened on first use. */
 
-import { create } from '@bufbuild/protobuf';
+import { create, type DescMethod, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatGroupName } from '../../base/group-name.ts';
@@ -25,7 +25,6 @@ import {
 import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import { SchedulePeers, TicksRequestSchema } from '../../gen/flotilla/v1/schedule_pb.ts';
 import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
-import type { CallPeer } from '../backup/context.ts';
 import type { CallLimits } from '../operations/call.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import type { CommandContext } from '../operations/queues/commands.ts';
@@ -159,10 +158,12 @@ export class BrokerChannels implements OtherBrokers {
     return (await this.#forward(broker, limits, (channel, options) => channel.unary(method, request, options))).isAppended;
   };
 
-  callBackupPeer: CallPeer = (broker, method, request, limits) =>
-    this.#forward(broker, limits, (channel, options) =>
-      channel.unary(method, create<(typeof method)['input']>(method.input, request), options),
-    );
+  /** Calls a method whose response may hold an error, and throws that. */
+  callPeer = <M extends DescMethod>(broker: BrokerId, method: M, fields: MessageInitShape<M['input']>, limits: CallLimits) => {
+    type Response = MessageShape<M['output']> & { readonly error?: WireError };
+    const request = create<M['input']>(method.input, fields);
+    return this.#forward(broker, limits, (channel, options) => channel.unary(method, request, options) as Promise<Response>);
+  };
 
   /** Forwards a request to another broker. */
   async #forward<A extends { readonly error?: WireError | undefined }>(

@@ -59,7 +59,7 @@ export interface RetentionOptions {
   /** Read at each use. */
   readonly overtaken?: { beforeDeletion: BeforeDeletion } | undefined;
   readonly partitions: { all(): Iterable<Partition> };
-  /** The first offset that the partition's queues keep from retention by age, or Infinity. */
+  /** The first offset that the partition's queues or its restore keep from retention by age, or Infinity. */
   readonly keptFrom: (partition: Partition) => number;
   /** Returns a topic's segments by partition, from the leaders that can be reached. */
   readonly segmentsOf: (topic: string, signal: AbortSignal) => Promise<ReadonlyMap<number, readonly SegmentSize[]>>;

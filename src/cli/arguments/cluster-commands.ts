@@ -1,7 +1,9 @@
 /** Defines the `cluster` and `feature` commands for program.ts. */
+
 import { type Command, Option } from 'commander';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
+import { defineClusterRestore } from './restore-commands.ts';
 
 export function defineCluster(program: Command, choose: Choose): void {
   const cluster = program.command('cluster').description('Inspects, restarts and balances the cluster');
@@ -11,6 +13,7 @@ export function defineCluster(program: Command, choose: Choose): void {
     .addHelpText('after', examples('flotilla cluster describe', 'flotilla cluster describe --json | jq .controller'))
     .action(() => choose(async (session) => (await import('../commands/cluster.ts')).describeCluster(session)));
   defineHealth(cluster, choose);
+  defineClusterRestore(cluster, choose);
 }
 
 function defineHealth(cluster: Command, choose: Choose): void {

@@ -1,7 +1,9 @@
 /** Defines the `topic` commands for program.ts. */
+
 import { type Command, Option } from 'commander';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
+import { defineTopicRestore } from './restore-commands.ts';
 
 export function defineTopic(program: Command, choose: Choose): void {
   const topic = program.command('topic').description('Creates, lists, describes, changes and deletes topics');
@@ -34,6 +36,7 @@ export function defineTopic(program: Command, choose: Choose): void {
     .addHelpText('after', examples('flotilla topic describe orders', "flotilla topic describe orders --json | jq '.partitions[].leader'"))
     .action((name) => choose(async (session) => (await import('../commands/topic.ts')).describeTopic(session, name)));
   defineTopicChanges(topic, choose);
+  defineTopicRestore(topic, choose);
 }
 
 function defineTopicChanges(topic: Command, choose: Choose): void {

@@ -1,5 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { isInternal } from '../../base/internal-topics.ts';
+import type { RestoreReport } from '../../contracts/restore.ts';
 import {
   Admin as AdminService,
   AlterTopicConfigsRequestSchema,
@@ -90,6 +91,7 @@ import {
   type PartitionReassignment,
   reassignPartitions,
 } from './reassignments.ts';
+import { type RestoreOptions, type RestoreSource, type RestoreTopicOptions, restoreCluster, restoreTopic } from './restore.ts';
 import { ScheduleAdmin } from './schedules.ts';
 import { SchemaAdmin } from './schemas.ts';
 import { type BrokerScrub, scrub } from './scrub.ts';
@@ -491,6 +493,22 @@ export class Admin {
     const { observer } = this.#cluster;
     const { force = false, ...call } = readCall(observer, 'recoverPartition', options, recoveryReads, { required: ['acceptDataLoss'] });
     await operate(this.#changes, { case: 'recoverPartition', value: recoveryToWire(recoveryPlan(plan, 'plan'), force) }, call);
+  }
+
+  /**
+   * Fills this empty cluster from another one's backup, and resolves when every partition has a leader. A second call resumes the first.
+   * @throws INVALID_REQUEST (it is not empty, or the store has several clusters), RESOURCE_NOT_FOUND, INVALID_CONFIG, STORAGE_ERROR
+   */
+  async restoreCluster(source: RestoreSource, options?: RestoreOptions): Promise<RestoreReport> {
+    return restoreCluster(this.#cluster, source, options);
+  }
+
+  /**
+   * Brings a deleted topic back from the newest backup that has it, under a new id, with its queues and the offsets of its groups.
+   * @throws RESOURCE_NOT_FOUND (no backup has it), TOPIC_ALREADY_EXISTS, INVALID_REQUEST, INVALID_CONFIG, STORAGE_ERROR
+   */
+  async restoreTopic(name: string, options?: RestoreTopicOptions): Promise<RestoreReport> {
+    return restoreTopic(this.#cluster, name, options);
   }
 
   /**

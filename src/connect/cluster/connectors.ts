@@ -9,6 +9,7 @@ import { RELEASE } from '../../base/release.ts';
 import { HIDDEN } from '../../base/secret.ts';
 import type { AclOperation } from '../../client/index.ts';
 import type { GrantList } from '../../contracts/connect-grants.ts';
+import { stop } from '../../contracts/connect-state.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
 import { claimProblems } from '../config/claims.ts';
 import { nameProblem } from '../config/common.ts';
@@ -339,10 +340,6 @@ function kafkasWords(name: string, what: 'already exists' | 'not found'): string
 
 function missing(name: string, hint = ''): FlotillaError {
   return new FlotillaError('RESOURCE_NOT_FOUND', kafkasWords(name, 'not found') + hint);
-}
-
-function stop(current: Definition, stamp: number): Definition {
-  return current.state === 'STOPPED' ? current : { ...withdrawn(current, stamp), revision: stamp, state: 'STOPPED' };
 }
 
 function restarted(current: Definition, jobs: readonly (string | number)[]): Definition {

@@ -1,10 +1,10 @@
 /** A connector as the topic of configurations stores it: the key is its name, and the value is a `Definition` as JSON. */
 import type { Caller } from '../../admin/rights.ts';
-import type { Run } from '../../contracts/connect-state.ts';
+import { type Run, taskCount } from '../../contracts/connect-state.ts';
 import type { Problem, RawConfig } from '../api/settings.ts';
 import type { StoredUses } from '../grants/use.ts';
 
-export { type Run, runOf } from '../../contracts/connect-state.ts';
+export { type Run, runOf, withdrawn } from '../../contracts/connect-state.ts';
 
 export type { Caller };
 
@@ -48,19 +48,9 @@ export interface Definition {
   readonly change?: string;
 }
 
-/** How many tasks exist or may still run. */
-function taskCount({ tasks, unfenced }: Definition): number {
-  return Math.max(unfenced, tasks?.length ?? 0);
-}
-
 /** How many tasks the connector has in the workers' group. Withdrawn tasks keep their places, so that a new configuration moves nothing. */
 export function slotCount(definition: Definition | undefined): number {
   return definition === undefined || definition.state === 'STOPPED' ? 0 : Math.max(1, taskCount(definition));
-}
-
-/** `stamp` is a number that no earlier change has had. */
-export function withdrawn(definition: Definition, stamp: number): Definition {
-  return { ...definition, generation: stamp, tasks: null, unfenced: taskCount(definition) };
 }
 
 export function isSameRun(a: Run | undefined, b: Run | undefined): boolean {

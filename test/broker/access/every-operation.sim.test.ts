@@ -12,9 +12,10 @@ import { apis } from '../../../src/kafka/apis.ts';
 import { type AuthorizationCase, exceptions, cases as otherCases, type Subject } from './authorization-cases.ts';
 import { GuardedCluster, textOfResponse } from './guarded-cluster.ts';
 import { queueCases } from './queue-cases.ts';
+import { restoreCases } from './restore-cases.ts';
 import { scheduleCases } from './schedule-cases.ts';
 
-const cases = [...otherCases, ...queueCases, ...scheduleCases];
+const cases = [...otherCases, ...queueCases, ...scheduleCases, ...restoreCases];
 
 let cluster: GuardedCluster;
 beforeAll(async () => {

@@ -12,6 +12,7 @@ import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_pb.ts';
 import { QueuePeers } from '../../../src/gen/flotilla/v1/queue_pb.ts';
 import { Raft } from '../../../src/gen/flotilla/v1/raft_pb.ts';
+import { RestorePeers } from '../../../src/gen/flotilla/v1/restore_pb.ts';
 import { SchedulePeers } from '../../../src/gen/flotilla/v1/schedule_pb.ts';
 import { SchemaPeers } from '../../../src/gen/flotilla/v1/schema_peers_pb.ts';
 import { TransactionPeers } from '../../../src/gen/flotilla/v1/transaction_peers_pb.ts';
@@ -54,7 +55,7 @@ describe('on a SASL listener', () => {
     const methods = (await allServices()).flatMap((service) => service.methods);
     expect(methods.length).toBeGreaterThan(40);
     for (const method of methods) {
-      const isOfBrokers = [Raft, Controller, TransactionPeers, SchemaPeers, BackupPeers, SchedulePeers, QueuePeers].some(
+      const isOfBrokers = [Raft, Controller, TransactionPeers, SchemaPeers, BackupPeers, RestorePeers, SchedulePeers, QueuePeers].some(
         (service) => service === method.parent,
       );
       const outcomes = [];

@@ -234,6 +234,8 @@ const table = {
   },
   'move-leaders': { ...cluster('alter'), isChange, kafka: ['ElectLeaders'], grpc: ['TransferLeader'] },
   'recover-partition': { ...cluster('alter'), isChange, grpc: ['RecoverPartition', 'Operate'] },
+  restore: { ...cluster('alter'), isChange, grpc: ['RestoreCluster', 'RestoreTopic'] },
+  'describe-restore': { ...cluster('alter'), grpc: ['DescribeRestore'] },
   'change-broker-state': {
     ...cluster('alter'),
     isChange,

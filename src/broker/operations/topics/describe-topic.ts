@@ -47,7 +47,8 @@ function withoutKeys(partition: PartitionDescription): PartitionDescription {
   return log?.load === undefined ? partition : { ...partition, log: { ...log, load: { ...log.load, hotKeys: [] } } };
 }
 
-async function describeAtLeaders(cluster: ClusterContext, callOptions: CallOptions, wanted: Wanted): Promise<TopicDescription> {
+/** Does not check rights. */
+export async function describeAtLeaders(cluster: ClusterContext, callOptions: CallOptions, wanted: Wanted): Promise<TopicDescription> {
   const { broker } = cluster;
   const { nodeId } = broker.config;
   const topic = broker.metadata.image.topics.get(broker.partitions.topicIdOf(wanted.name));

@@ -1,0 +1,32 @@
+/** Assembles restores, and the removal of deleted topics' objects. */
+import type { QuorumController } from '../../controller/controller.ts';
+import type { MetadataQuorum } from '../membership/metadata-quorum.ts';
+import type { BrokerContext } from '../operations/context.ts';
+import type { RemoteStorage } from '../remote/remote-storage.ts';
+import { Seeder } from '../restore/seeder.ts';
+import { Sources } from '../restore/sources.ts';
+import { tombstoneSweep } from '../restore/tombstones.ts';
+import type { AssemblyContext } from './context.ts';
+
+export interface RestoreComponents {
+  readonly sources: Sources;
+  readonly seeder: Seeder;
+}
+
+/** A broker without a store has them too, because it must not open a restored partition as an empty one. */
+export function assembleRestore(context: AssemblyContext, remote: RemoteStorage | undefined, checkRoom: () => void): RestoreComponents {
+  const { options, storage, metadata, parts, fatal } = context;
+  const { environment, log, compression, crc32c } = options;
+  const sources = parts.add('backups to restore from', new Sources(remote, environment));
+  return { sources, seeder: new Seeder({ sources, storage, metadata, environment, log, compression, crc32c, checkRoom, fatal }) };
+}
+
+export function assembleSweep({ parts }: AssemblyContext, broker: BrokerContext, quorum: MetadataQuorum): void {
+  const { remote, metadata, environment, log } = broker;
+  const controller = () => activeController(quorum);
+  if (remote !== undefined) parts.add("deleted topics' objects", tombstoneSweep({ ...remote, metadata, environment, log, controller }));
+}
+
+export function activeController({ controller }: MetadataQuorum): QuorumController | undefined {
+  return controller?.active ? controller : undefined;
+}

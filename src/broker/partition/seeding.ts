@@ -1,0 +1,47 @@
+/**
+ * The first replicas of a restored partition fill their logs from a backup before they join their group (../restore/seeder.ts).
+ *
+ * Once the metadata has a leader, a replica may open empty and get a snapshot. That leader's majority has the seed, and refuses its votes
+ * to an empty log. A replica with older metadata seeds anyway, which is safe because the seed is a committed prefix.
+ */
+
+import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts';
+import type { TopicSource } from '../../metadata/restores.ts';
+import type { ReplicaToOpen } from './open-partition.ts';
+
+export function awaitsSeed({ source }: TopicImage, { partition, leaderEpoch }: PartitionImage): boolean {
+  return source !== undefined && partition < source.partitions && leaderEpoch === 0;
+}
+
+export interface Seeding {
+  /** Resolves once it no longer touches the replica's files. */
+  stop(): Promise<void>;
+}
+
+export interface SeedingObserver {
+  /** An attempt has failed, and another follows. It says nothing about the replica's log. */
+  failed(error: Error): void;
+  /** The replica can be opened. It is not called after {@link Seeding.stop}. */
+  ended(): void;
+}
+
+export interface ReplicaSeeder {
+  /** Starts the seeding, and does not wait for the bucket. Resolves with undefined if the replica needs none. */
+  begin(replica: ReplicaToOpen, observer: SeedingObserver): Promise<Seeding | undefined>;
+}
+
+/** A partition whose backup is damaged must not keep the cluster without backups for good. */
+const MAX_RESTORE_MS = 3_600_000;
+
+/** The sources that partitions still wait for. */
+export function awaitedSources({ topics }: MetadataImage): TopicSource[] {
+  return [...topics.values()].flatMap((topic) =>
+    topic.source && topic.partitions.some((each) => awaitsSeed(topic, each)) ? topic.source : [],
+  );
+}
+
+/** Whether a backup would lack parts of the one that this cluster is being filled from. */
+export function isBeingRestored(image: MetadataImage, nowMs: number): boolean {
+  const { restore } = image;
+  return restore !== undefined && (!restore.isCopied || (nowMs < restore.atMs + MAX_RESTORE_MS && awaitedSources(image).length > 0));
+}

@@ -1,0 +1,117 @@
+/** What a restored cluster takes from the backup's metadata besides the topics. What its operator has set there already stays. */
+import { FlotillaError } from '../../base/errors.ts';
+import { many } from '../../base/format-value.ts';
+import type { MetadataImage } from '../../metadata/image.ts';
+import type { MetadataRecord } from '../../metadata/records.ts';
+import type { SecurityImage } from '../../metadata/security.ts';
+import { applySecurityRecord } from '../../metadata/security-apply.ts';
+import { recordsOf } from '../../metadata/security-checkpoint.ts';
+import type { SecurityRecord } from '../../metadata/security-records.ts';
+import { CLUSTER_NAME } from '../../security/acl.ts';
+import { administratorTest } from '../../security/administrators.ts';
+import { formatCredential } from '../../security/credential.ts';
+import type { BrokerConfig } from '../config/config.ts';
+import { validateDynamicConfig } from '../config/dynamic-config.ts';
+import { borrowed } from './topics.ts';
+
+/** With it, a drill would delete the objects that production has adopted. */
+const ADOPTED_CLUSTERS = 'flotilla.remote.storage.adopted.clusters';
+
+/** Who asks for the restore. */
+export interface Operator {
+  readonly principal: string;
+  readonly host: string;
+  readonly claimedGroups: readonly string[];
+}
+
+export interface SettingsPlan {
+  /** Applying one twice changes nothing. */
+  readonly records: readonly MetadataRecord[];
+  /** Sentences on what differs from the backup. */
+  readonly notes: readonly string[];
+}
+
+/** Errors: INVALID_REQUEST if the operator would be locked out. */
+export function planSettings(
+  config: BrokerConfig,
+  image: MetadataImage,
+  stored: MetadataImage,
+  origin: string,
+  by: Operator,
+): SettingsPlan {
+  const [cluster, security] = [planClusterConfigs(config, image, stored), planSecurity(config, image.security, stored.security, by)];
+  const records = [...security.records, ...cluster.records];
+  for (const [groupId, configs] of stored.groupConfigs)
+    if (!image.groupConfigs.has(groupId)) records.push({ type: 'groupConfigs', groupId, configs });
+  const { schemaIds } = stored;
+  if (schemaIds !== undefined) {
+    const { registryTopicId, lastIds } = schemaIds;
+    // The number that further contexts share is sorted first, and must not take the place of a context.
+    for (const [context, lastId] of [...lastIds].toReversed()) records.push({ type: 'schemaIds', registryTopicId, context, lastId });
+  }
+  for (const deleted of stored.tombstones?.values() ?? []) {
+    const tombstone = { ...deleted, folders: borrowed(deleted.folders, origin) };
+    if (!image.tombstones?.has(deleted.topicId)) records.push({ type: 'setTombstone', tombstone });
+  }
+  return { records, notes: [...cluster.notes, ...security.notes] };
+}
+
+function planClusterConfigs(config: BrokerConfig, image: MetadataImage, stored: MetadataImage): SettingsPlan {
+  const own = image.brokerConfigs.get(undefined) ?? new Map<string, string>();
+  const all = [...(stored.brokerConfigs.get(undefined) ?? [])].filter(([key]) => key !== ADOPTED_CLUSTERS);
+  const wanted = all.filter(([key]) => !own.has(key));
+  const problemOf = (added: typeof all): string | undefined => {
+    try {
+      validateDynamicConfig(
+        config,
+        image,
+        Object.fromEntries(added),
+        new Map(image.brokerConfigs).set(undefined, new Map([...own, ...added])),
+      );
+      return undefined;
+    } catch (error) {
+      if (error instanceof FlotillaError) return error.message;
+      throw error;
+    }
+  };
+  const notes = all.filter(([key, value]) => (own.get(key) ?? value) !== value).map(([key]) => `${key} keeps this cluster's value.`);
+  // Some settings are valid only together.
+  const areValid = problemOf(wanted) === undefined;
+  const taken: typeof all = [];
+  for (const setting of wanted) {
+    const problem = areValid ? undefined : problemOf([...taken, setting]);
+    if (problem === undefined) taken.push(setting);
+    else notes.push(`The cluster's setting ${setting[0]} is not restored. ${problem}`);
+  }
+  for (const [brokerId, configs] of stored.brokerConfigs)
+    if (brokerId !== undefined) notes.push(`The settings of broker ${brokerId} are not restored: ${[...configs.keys()].join(', ')}.`);
+  return { records: taken.map(([key, value]) => ({ type: 'brokerConfig', brokerId: undefined, key, value })), notes };
+}
+
+/** Tokens stay behind. Whoever may list them on a drill's cluster could log in to production. */
+function planSecurity(config: BrokerConfig, own: SecurityImage, stored: SecurityImage, by: Operator): SettingsPlan {
+  const hasOwnPassword = (user: string) =>
+    own.users.get(user)?.some((credential) => !stored.users.get(user)?.map(formatCredential).includes(formatCredential(credential)));
+  const users = new Map([...stored.users].filter(([user]) => !hasOwnPassword(user)));
+  const revocations = new Map([...stored.revocations].filter(([user, serial]) => serial > (own.revocations.get(user) ?? 0)));
+  const all = [...recordsOf({ ...stored, users, revocations, tokens: new Map() })];
+  const records = all.filter((record) => applySecurityRecord(own, record) !== own);
+  const notes = [...stored.users.keys()].filter(hasOwnPassword).map((user) => `User ${user} keeps the password of this cluster.`);
+  if (stored.tokens.size > 0) notes.push(`The backup has ${many(stored.tokens.size, 'delegation token')}. Tokens are not restored.`);
+  if (!config.security.hasAuthorizer) {
+    if (stored.acls.size > 0) notes.push('The backup has ACLs, and these brokers enforce none. Set authorizer.class.name.');
+    return { records, notes };
+  }
+  const mayAlter = (changes: readonly SecurityRecord[]) =>
+    administratorTest(config.security, changes.reduce(applySecurityRecord, own), by.host)(by.principal, by.claimedGroups);
+  if (mayAlter(records)) return { records, notes };
+  const { principal, host } = by;
+  const ofCluster = { resourceType: 'cluster', resourceName: CLUSTER_NAME, patternType: 'literal' } as const;
+  const granted = [
+    { type: 'addAcl', acl: { ...ofCluster, principal, host, operation: 'alter', permission: 'allow' } } as const,
+    ...records,
+  ];
+  if (mayAlter(granted))
+    return { records: granted, notes: [...notes, `${principal} gets alter on the cluster from ${host}, to stay an administrator.`] };
+  throw new FlotillaError('INVALID_REQUEST', `The backup's ACLs deny ${principal} alter on the cluster. Restore as a user in super.users.`);
+}

@@ -1,0 +1,111 @@
+/** The services Restores and RestorePeers. */
+import { create } from '@bufbuild/protobuf';
+import { FlotillaError } from '../../base/errors.ts';
+import { type BrokerId, topicIdFromBytes, topicIdToBytes } from '../../base/ids.ts';
+import { RemoteStorageError } from '../../base/object-store.ts';
+import type { RestoreReport } from '../../contracts/restore.ts';
+import {
+  type DecideRestoreRequest,
+  DecideRestoreRequestSchema,
+  RestorePeers,
+  type RestoreResponse,
+  RestoreResponseSchema,
+  Restores,
+} from '../../gen/flotilla/v1/restore_pb.ts';
+import type { MetadataImage } from '../../metadata/image.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
+import { claimedGroups } from '../../security/groups.ts';
+import { type Call, type CallLimits, withCallTimeout } from '../operations/call.ts';
+import { awaitMetadata } from '../operations/decisions.ts';
+import { restoreCluster } from '../operations/restore/cluster.ts';
+import type { RestoreContext } from '../operations/restore/context.ts';
+import { carryOffsets, restoreTopic } from '../operations/restore/topic.ts';
+import { awaitsSeed } from '../partition/seeding.ts';
+import type { Seeder } from '../restore/seeder.ts';
+import { operationHandler } from './operation-handler.ts';
+import type { BrokerChannels } from './other-brokers.ts';
+
+const MAX_PROBLEMS = 10;
+
+export function restoreHandlers(given: Omit<RestoreContext, 'carryAt'>, others: BrokerChannels, seeder: Seeder): [string, UnaryHandler][] {
+  const { broker } = given.operations;
+  const carryAt: RestoreContext['carryAt'] = async (brokerId, { topicId, to, ...rest }, limits) => {
+    const topics = { topicId: topicIdToBytes(topicId), newTopicId: topicIdToBytes(to.topicId), newName: to.name };
+    await others.callPeer(brokerId, RestorePeers.method.carryOffsets, { ...rest, ...topics }, limits);
+  };
+  const context = { ...given, carryAt };
+  return [
+    operationHandler(broker, Restores.method.restoreCluster, (value, call) => restore(context, others, { case: 'cluster', value }, call)),
+    operationHandler(broker, Restores.method.restoreTopic, (value, call) => restore(context, others, { case: 'topic', value }, call)),
+    operationHandler(broker, Restores.method.describeRestore, async ({ topic, metadataIndex }, { caller, signal }) => {
+      await awaitMetadata(broker, Number(metadataIndex), signal ?? given.operations.stopping);
+      broker.authorizer.require(caller, 'describe-restore');
+      return progressOf(broker.metadata.image, seeder, topic);
+    }),
+    operationHandler(broker, RestorePeers.method.decideRestore, (request, call) =>
+      limited(context, call, (limits) => decide(context, request, limits)),
+    ),
+    operationHandler(broker, RestorePeers.method.carryOffsets, async ({ partition, backupId, topicId, newTopicId, newName }, call) => {
+      const to = { topicId: topicIdFromBytes(newTopicId), name: newName };
+      const request = { partition, backupId, topicId: topicIdFromBytes(topicId), to };
+      await limited(context, call, (limits) => carryOffsets(context, request, limits));
+      return {};
+    }),
+  ];
+}
+
+async function restore(context: RestoreContext, others: BrokerChannels, of: DecideRestoreRequest['of'], call: Call) {
+  const { broker, hint } = context.operations;
+  const { caller } = call;
+  broker.authorizer.require(caller, 'restore');
+  const claimed = [...claimedGroups(broker.metadata.image.security, caller)];
+  const request = create(DecideRestoreRequestSchema, { of, principal: caller.principal, host: caller.host, claimedGroups: claimed });
+  const at = (hint()?.brokerId ?? broker.config.nodeId) as BrokerId;
+  const response = await limited(context, call, (limits) =>
+    at === broker.config.nodeId
+      ? decide(context, request, limits)
+      : others.callPeer(at, RestorePeers.method.decideRestore, request, limits),
+  );
+  const { clusterId, backupId, notes } = response;
+  const what = of.case === 'topic' ? { topic: of.value.name, newName: of.value.newName } : { url: of.value?.url };
+  if (!of.value?.validateOnly) broker.audit.changed(caller, `${of.case}-restored`, { ...what, clusterId, backupId, notes });
+  return response;
+}
+
+async function decide(context: RestoreContext, request: DecideRestoreRequest, limits: CallLimits): Promise<RestoreResponse> {
+  const { of } = request;
+  if (of.case === undefined) throw new FlotillaError('INVALID_REQUEST', 'The request names nothing to restore.');
+  const report = of.case === 'cluster' ? restoreCluster(context, of.value, request, limits) : restoreTopic(context, of.value, limits);
+  return reportToWire(await report, context.operations.broker.metadata.image.index);
+}
+
+/** Clients would retry every error of the store until their timeout, but most of them need an operator. */
+async function limited<T>({ operations }: RestoreContext, call: Call, work: (limits: CallLimits) => Promise<T>): Promise<T> {
+  try {
+    return await withCallTimeout(operations.broker, call, 'the restore', work);
+  } catch (error) {
+    if (!(error instanceof RemoteStorageError) || error.reason === 'unavailable') throw error;
+    throw new FlotillaError(error.reason === 'refused' ? 'INVALID_CONFIG' : 'RESOURCE_NOT_FOUND', error.message, { cause: error });
+  }
+}
+
+function reportToWire({ topics, stale, connectors, notes, ...backup }: RestoreReport, index: number): RestoreResponse {
+  return create(RestoreResponseSchema, {
+    ...backup,
+    metadataIndex: BigInt(index),
+    topics: topics.map((topic) => ({ ...topic, partitions: [...topic.partitions] })),
+    stale: [...stale],
+    connectors: [...connectors],
+    notes: [...notes],
+  });
+}
+
+/** An empty name stands for all topics. */
+function progressOf({ topics }: MetadataImage, seeder: Seeder, name: string) {
+  const wanted = [...topics.values()].filter((topic) => ['', topic.name].includes(name));
+  const waiting = wanted.flatMap((topic) => topic.partitions.filter((partition) => awaitsSeed(topic, partition))).length;
+  const all = [...seeder.problems.values()].filter(({ topic }) => ['', topic].includes(name));
+  const shown = all.sort((a, b) => Number(b.isLasting) - Number(a.isLasting)).slice(0, MAX_PROBLEMS);
+  const problems = shown.map(({ topic, partition, message }) => `${topic}/${partition}: ${message}`);
+  return { waiting, problems, isLasting: shown.some(({ isLasting }) => isLasting) };
+}

@@ -1,0 +1,89 @@
+/** `flotilla cluster restore` and `flotilla topic restore`. */
+import { printable, shellWord } from '../../base/format-value.ts';
+import { isInternal, isWorkersOwn } from '../../base/internal-topics.ts';
+import type { RestoredTopic, RestoreOptions, RestoreReport, RestoreSource } from '../../client/index.ts';
+import { count } from '../output/format.ts';
+import { table } from '../output/table.ts';
+import type { Session } from '../session.ts';
+
+const PROGRESS_MS = 5_000;
+const MAX_ENDS = 12;
+
+interface DryRun {
+  readonly dryRun?: boolean;
+}
+
+export async function restoreCluster(session: Session, { from, cluster, backup, dryRun = false }: RestoreSource & DryRun): Promise<void> {
+  await using client = await session.connect();
+  const report = await client.admin.restoreCluster({ from, cluster, backup }, optionsOf(session, dryRun));
+  await print(session, report, dryRun, [
+    `Older records stay below ${from.replace(/\/$/, '')}/${report.clusterId}, so do not delete that.`,
+    'If this is no drill, and the old cluster will never run again, add its id to flotilla.remote.storage.adopted.clusters.',
+  ]);
+}
+
+export async function restoreTopic(
+  session: Session,
+  name: string,
+  options: DryRun & { readonly as?: string; readonly id?: string },
+): Promise<void> {
+  const { as, id: topicId, dryRun = false } = options;
+  await using client = await session.connect();
+  await print(session, await client.admin.restoreTopic(name, { ...optionsOf(session, dryRun), as, topicId }), dryRun, []);
+}
+
+function optionsOf(session: Session, validateOnly: boolean): RestoreOptions {
+  let shownMs = performance.now();
+  return {
+    signal: session.signal,
+    validateOnly,
+    onProgress({ partitions, waiting, problems }) {
+      if (performance.now() - shownMs < PROGRESS_MS) return;
+      shownMs = performance.now();
+      session.note([`${partitions - waiting} of ${count(partitions, 'partition')} restored`, ...problems.slice(0, 1)].join('. '));
+    },
+  };
+}
+
+async function print(session: Session, report: RestoreReport, dryRun: boolean, advice: readonly string[]): Promise<void> {
+  if (session.json) return void (await session.out.json({ ...report, dryRun }));
+  const { clusterId, backupId, timeMs, topics } = report;
+  const shown = topics.filter(({ name }) => topics.length === 1 || !(isInternal(name) || isWorkersOwn(name)));
+  const rows = shown.map((topic) => [topic.name, topic.partitions.length, topic.replicas, endsText(topic)]);
+  const what = `${count(shown.length, 'topic')} as of ${new Date(timeMs).toISOString()}`;
+  const paragraphs = [
+    [`${dryRun ? 'Would restore' : 'Restored'} ${what}, from backup ${backupId} of cluster ${clusterId}.`],
+    rows.length === 0 ? [] : [table(['TOPIC', 'PARTITIONS', 'REPLICAS', 'ENDS'], rows, session.colour)],
+    differences(report),
+    dryRun ? [] : [...nextSteps(report), ...advice],
+  ];
+  await session.out.line(paragraphs.flatMap((lines) => (lines.length === 0 ? [] : lines.join('\n'))).join('\n\n'));
+}
+
+function endsText({ partitions }: RestoredTopic): string {
+  const ends = partitions.slice(0, MAX_ENDS).map(({ endOffset }) => endOffset);
+  return `${ends.join(', ')}${partitions.length > MAX_ENDS ? ', … (--json has all)' : ''}`;
+}
+
+function differences({ stale, topics, notes }: RestoreReport): string[] {
+  const lines = stale.map(({ topic, partition, timeMs, reason, effect }) => {
+    const state = timeMs === undefined ? 'is not in the backup' : `is from ${new Date(timeMs).toISOString()}`;
+    return `${topic}/${partition} ${state}. ${reason} ${effect}`;
+  });
+  const narrow = topics.filter(({ replicas, formerReplicas }) => replicas < formerReplicas);
+  if (narrow.length > 0) {
+    const had = narrow.map(({ name, formerReplicas }) => `${name} (${formerReplicas})`).join(', ');
+    lines.push(`There are too few machines for the replicas of ${had}. Add brokers, and run flotilla topic alter NAME --replicas N.`);
+  }
+  return [...lines, ...notes].map(printable);
+}
+
+function nextSteps({ connectors }: RestoreReport): string[] {
+  const resumes = connectors.map((name) => `  flotilla connect resume ${shellWord(name)}`);
+  const stopped = 'Connectors are stopped. Their systems have not gone back in time, so see docs/operations/restore.md before you run:';
+  return [
+    ...(resumes.length === 0 ? [] : [stopped, ...resumes]),
+    'Any schedules are paused. See flotilla schedule list, and run flotilla schedule resume TOPIC NAME.',
+    'Retention by age goes on in a day, or after retention.ms if that is shorter. Raise it now to keep older records.',
+  ];
+}

@@ -1,0 +1,137 @@
+/** Restores a cluster or a deleted topic from a backup, and waits until its partitions have leaders. */
+import { create } from '@bufbuild/protobuf';
+import { FlotillaError } from '../../base/errors.ts';
+import { many } from '../../base/format-value.ts';
+import type { RestoreReport } from '../../contracts/restore.ts';
+import {
+  type DescribeRestoreRequest,
+  DescribeRestoreRequestSchema,
+  RestoreClusterRequestSchema,
+  type RestoreResponse,
+  Restores,
+  RestoreTopicRequestSchema,
+} from '../../gen/flotilla/v1/restore_pb.ts';
+import { type CallOptions, callAny, callReads, clock } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { callBroker, fetchMetadata, withCancellation } from '../cluster/each-broker.ts';
+import { NO_TOPIC } from '../cluster/metadata-cache.ts';
+import { callback, flag, nonEmptyText, type OptionReaders, topicName } from '../options/values.ts';
+import { sleep } from '../wait.ts';
+import { FinalError } from './final-error.ts';
+import { readCall } from './input.ts';
+
+const DEFAULT_TIMEOUT_MS = 3_600_000;
+/** A store that is down, or a cluster without a controller, is reported after this long. */
+const BEGIN_TIMEOUT_MS = 120_000;
+const POLL_MS = 200;
+/** A problem that needs an operator ends the wait once no other partition has finished for this long. */
+const STALL_MS = 15_000;
+
+export interface RestoreSource {
+  /** The old cluster's `flotilla.remote.storage.url`. The brokers read it with their own login. */
+  readonly from: string;
+  /** The old cluster's id. It is needed if the store has backups of several other clusters. */
+  readonly cluster?: string | undefined;
+  /** A backup's id. Default: the newest. */
+  readonly backup?: string | undefined;
+}
+
+export interface RestoreOptions extends CallOptions {
+  /** Checks and reports everything, and changes nothing. */
+  readonly validateOnly?: boolean | undefined;
+  /** In milliseconds. The brokers go on after it. Default: one hour. */
+  readonly timeoutMs?: number | undefined;
+  /** Called several times a second while the brokers fill the partitions. */
+  readonly onProgress?: ((progress: RestoreProgress) => void) | undefined;
+}
+
+export interface RestoreTopicOptions extends RestoreOptions {
+  /** The name of the restored topic. Default: that of the deleted one. */
+  readonly as?: string | undefined;
+  /** The deleted topic's id. It is needed if several deleted topics had the name. */
+  readonly topicId?: string | undefined;
+}
+
+export interface RestoreProgress {
+  readonly partitions: number;
+  /** The partitions that have no leader yet. */
+  readonly waiting: number;
+  /** Why some replicas cannot read the backup. They keep trying. */
+  readonly problems: readonly string[];
+}
+
+const sourceReads: OptionReaders<RestoreSource> = { from: nonEmptyText, cluster: nonEmptyText, backup: nonEmptyText };
+const optionReads: OptionReaders<RestoreOptions> = { ...callReads, validateOnly: flag, onProgress: callback };
+const topicReads: OptionReaders<RestoreTopicOptions> = { ...optionReads, as: topicName, topicId: nonEmptyText };
+
+const errorOf = ({ error }: Pick<RestoreResponse, 'error'>) => error;
+
+export function restoreCluster(cluster: Cluster, source: unknown, given: unknown): Promise<RestoreReport> {
+  const wanted = readCall(cluster.observer, 'restoreCluster', source, sourceReads, { required: ['from'] });
+  const options = readCall(cluster.observer, 'restoreCluster', given, optionReads);
+  const { from: url, cluster: clusterId = '', backup: backupId = '' } = wanted;
+  const request = create(RestoreClusterRequestSchema, { url, clusterId, backupId, validateOnly: options.validateOnly ?? false });
+  return restore(cluster, '', options, (call) => callAny(cluster, Restores.method.restoreCluster, () => request, errorOf, call));
+}
+
+export function restoreTopic(cluster: Cluster, topic: unknown, given: unknown): Promise<RestoreReport> {
+  const name = topicName(topic, 'name');
+  const { as: newName = name, topicId = '', ...options } = readCall(cluster.observer, 'restoreTopic', given, topicReads);
+  const request = create(RestoreTopicRequestSchema, { name, newName, topicId, validateOnly: options.validateOnly ?? false });
+  return restore(cluster, newName, options, (call) => callAny(cluster, Restores.method.restoreTopic, () => request, errorOf, call));
+}
+
+async function restore(cluster: Cluster, topic: string, options: RestoreOptions, begin: (call: CallOptions) => Promise<RestoreResponse>) {
+  const { environment } = cluster;
+  const { signal, timeoutMs = DEFAULT_TIMEOUT_MS, validateOnly, onProgress } = options;
+  const [left, deadlineMs] = [clock(cluster, { signal, timeoutMs }), environment.monotonicMs() + timeoutMs];
+  const response = await begin({ signal, timeoutMs: Math.min(timeoutMs, BEGIN_TIMEOUT_MS) });
+  const report = reportFromWire(response);
+  if (validateOnly) return report;
+  const request = create(DescribeRestoreRequestSchema, { topic, metadataIndex: response.metadataIndex });
+  const partitions = report.topics.reduce((sum, each) => sum + each.partitions.length, 0);
+  let last = { waiting: partitions, atMs: environment.monotonicMs() };
+  for (;;) {
+    const { waiting, problems, isLasting } = await progressOf(cluster, request, left());
+    onProgress?.({ partitions, waiting, problems });
+    if (waiting === 0) return report;
+    const atMs = environment.monotonicMs();
+    if (waiting !== last.waiting) last = { waiting, atMs };
+    const state = `The restore still waits for ${waiting} of ${many(partitions, 'partition')}. The brokers keep trying. Run it again to wait.`;
+    const message = [state, ...problems].join('\n  ');
+    if (isLasting && atMs - last.atMs >= STALL_MS) throw new FinalError('STORAGE_ERROR', message);
+    if (atMs + 2 * POLL_MS >= deadlineMs) throw new FlotillaError('REQUEST_TIMED_OUT', message);
+    await withCancellation(cluster, options, (either) => sleep(environment, POLL_MS, either));
+  }
+}
+
+/** Each broker knows only its own problems. */
+async function progressOf(cluster: Cluster, request: DescribeRestoreRequest, options: CallOptions) {
+  const { describeRestore } = Restores.method;
+  const { waiting } = await callAny(cluster, describeRestore, () => request, errorOf, options);
+  const brokers = waiting === 0 ? [] : (await fetchMetadata(cluster, [NO_TOPIC], options)).brokers;
+  const answers = await withCancellation(cluster, options, (signal) =>
+    Promise.all(brokers.map((each) => callBroker(cluster, each, signal, (to, limits) => to.unary(describeRestore, request, limits)))),
+  );
+  const reports = answers.flatMap((answer) => (answer instanceof FlotillaError ? [] : answer));
+  const problems = [...new Set(reports.flatMap((report) => report.problems))];
+  return { waiting, problems, isLasting: reports.some(({ isLasting }) => isLasting) };
+}
+
+function reportFromWire({ clusterId, backupId, timeMs, topics, stale, connectors, notes }: RestoreResponse): RestoreReport {
+  return {
+    clusterId,
+    backupId,
+    timeMs,
+    topics: topics.map(({ name, topicId, replicas, formerReplicas, partitions }) => ({
+      name,
+      topicId,
+      replicas,
+      formerReplicas,
+      partitions: partitions.map(({ partition, startOffset, endOffset }) => ({ partition, startOffset, endOffset })),
+    })),
+    stale: stale.map(({ topic, partition, timeMs, reason, effect }) => ({ topic, partition, timeMs, reason, effect })),
+    connectors,
+    notes,
+  };
+}

@@ -1,0 +1,38 @@
+/** What a restore brings back. */
+export interface RestoreReport {
+  /** The cluster that took the backup. */
+  readonly clusterId: string;
+  readonly backupId: string;
+  /** The backup has what was acknowledged before this time, in milliseconds since the epoch. */
+  readonly timeMs: number;
+  /** Sorted by name. Internal topics are included. */
+  readonly topics: readonly RestoredTopic[];
+  /** The partitions that are older than the backup, or absent from it. */
+  readonly stale: readonly StaleRestoredPartition[];
+  /** The connectors that were running. They come back stopped. */
+  readonly connectors: readonly string[];
+  /** Sentences on what else differs from the backup. */
+  readonly notes: readonly string[];
+}
+
+export interface RestoredTopic {
+  readonly name: string;
+  /** 32 hex digits */
+  readonly topicId: string;
+  /** It is below `formerReplicas` if the cluster has too few machines. */
+  readonly replicas: number;
+  readonly formerReplicas: number;
+  /** The offsets in the backup. The markers of transactions that were open follow `endOffset`. */
+  readonly partitions: readonly { readonly partition: number; readonly startOffset: number; readonly endOffset: number }[];
+}
+
+export interface StaleRestoredPartition {
+  readonly topic: string;
+  readonly partition: number;
+  /** When it was last captured, in milliseconds since the epoch. Undefined if the backup has nothing of it. */
+  readonly timeMs: number | undefined;
+  /** Why the backup could not capture it. */
+  readonly reason: string;
+  /** What that means for its users. */
+  readonly effect: string;
+}

@@ -1,0 +1,169 @@
+/**
+ * Where restored topics come from, and which deleted topics still have objects in a bucket. From feature level 15:
+ *
+ *   type  record           body
+ *   45    topicSource      uuid topicId, source. It follows the topic's createTopic in the same entry.
+ *   46    setTombstone     tombstone
+ *   47    removeTombstone  uuid deletedTopicId
+ *   48    clusterRestore   restore, u8 isCopied
+ *
+ *   restore    string origin, uuid clusterId, string backupId, varint atMs, varint firstProducerId
+ *   source     restore, uuid topicId, string name, varint partitions, folders
+ *   tombstone  uuid topicId, string name, varint atMs, u8 isPurging, folders
+ *   folders    varint count, for each: string origin, string path
+ *
+ * In a checkpoint, each topic ends with u8 hasSource, [source]. The image ends with u8 present, [the body of clusterRestore],
+ * varint tombstones, and each by its topic's id.
+ */
+import type { ClusterId, TopicId } from '../base/ids.ts';
+import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
+import { PersistentMap } from './persistent-map.ts';
+
+/** A folder with objects of one topic. */
+export interface TopicFolder {
+  /** The store's URL, or empty for the cluster's own. */
+  readonly origin: string;
+  readonly path: string;
+}
+
+export interface BackupName extends Pick<TopicFolder, 'origin'> {
+  readonly clusterId: ClusterId;
+  readonly backupId: string;
+}
+
+export interface Restore extends BackupName {
+  /** When it began, in milliseconds since the epoch by the controller's clock. */
+  readonly atMs: number;
+  /** This cluster had given out the ids below this one by then. What the backup knows of them is dropped. */
+  readonly firstProducerId: number;
+}
+
+export interface ClusterRestore extends Restore {
+  /** Whether this metadata has all of the backup's. Until then, only the restore creates topics. */
+  readonly isCopied: boolean;
+}
+
+export interface TopicSource extends Restore {
+  /** The topic in the backup. */
+  readonly topicId: TopicId;
+  readonly name: string;
+  /** Partitions that were added later begin empty. */
+  readonly partitions: number;
+  /** The folders of other topics or clusters that its manifests may name. */
+  readonly folders: readonly TopicFolder[];
+}
+
+/** Only a tombstone lets the objects of a topic go. That the metadata lacks a topic proves nothing (hazard B24). */
+export interface Tombstone {
+  readonly topicId: TopicId;
+  readonly name: string;
+  /** When the topic was deleted, in milliseconds since the epoch by the controller's clock. */
+  readonly atMs: number;
+  /** Set before the first object is deleted. The topic can then no longer be restored. */
+  readonly isPurging: boolean;
+  readonly folders: readonly TopicFolder[];
+}
+
+export interface RestoresImage {
+  /** Undefined unless this cluster was filled from a backup. */
+  readonly restore?: ClusterRestore | undefined;
+  /** Undefined if there are none. */
+  readonly tombstones?: ReadonlyMap<TopicId, Tombstone> | undefined;
+}
+
+export interface TopicSourceRecord {
+  readonly type: 'topicSource';
+  readonly topicId: TopicId;
+  readonly source: TopicSource;
+}
+
+export type RestoresRecord =
+  | { readonly type: 'setTombstone'; readonly tombstone: Tombstone }
+  | { readonly type: 'removeTombstone'; readonly deletedTopicId: TopicId }
+  | { readonly type: 'clusterRestore'; readonly restore: ClusterRestore };
+
+export const restoresBodies: BodyCodecs<RestoresRecord | TopicSourceRecord> = {
+  topicSource: {
+    number: 45,
+    write: (w, r) => writeSource(w.uuid(r.topicId), r.source),
+    read: (r) => ({ type: 'topicSource', topicId: r.uuid() as TopicId, source: readSource(r) }),
+  },
+  setTombstone: {
+    number: 46,
+    write: (w, r) => writeTombstone(w, r.tombstone),
+    read: (r) => ({ type: 'setTombstone', tombstone: readTombstone(r) }),
+  },
+  removeTombstone: {
+    number: 47,
+    write: (w, r) => w.uuid(r.deletedTopicId),
+    read: (r) => ({ type: 'removeTombstone', deletedTopicId: r.uuid() as TopicId }),
+  },
+  clusterRestore: {
+    number: 48,
+    write: (w, r) => writeClusterRestore(w, r.restore),
+    read: (r) => ({ type: 'clusterRestore', restore: readClusterRestore(r) }),
+  },
+};
+
+export function applyRestoresRecord({ restore, tombstones }: RestoresImage, record: RestoresRecord): RestoresImage {
+  if (record.type === 'clusterRestore') return { restore: record.restore, tombstones };
+  const before = PersistentMap.from<TopicId, Tombstone>(tombstones ?? []);
+  const after =
+    record.type === 'setTombstone' ? before.with(record.tombstone.topicId, record.tombstone) : before.without(record.deletedTopicId);
+  return { restore, tombstones: after.size === 0 ? undefined : after };
+}
+
+export function writeRestores(w: ByteWriter, { restore, tombstones }: RestoresImage): void {
+  w.u8(restore === undefined ? 0 : 1);
+  if (restore !== undefined) writeClusterRestore(w, restore);
+  const sorted = [...(tombstones?.values() ?? [])].sort((a, b) => (a.topicId < b.topicId ? -1 : 1));
+  w.varint(sorted.length);
+  for (const tombstone of sorted) writeTombstone(w, tombstone);
+}
+
+export function readRestores(r: ByteReader): RestoresImage {
+  let image: RestoresImage = { restore: r.u8() === 0 ? undefined : readClusterRestore(r), tombstones: undefined };
+  for (let left = r.count(20); left > 0; left--) image = applyRestoresRecord(image, { type: 'setTombstone', tombstone: readTombstone(r) });
+  return image;
+}
+
+export function writeSource(w: ByteWriter, source: TopicSource): void {
+  writeFolders(writeRestore(w, source).uuid(source.topicId).string(source.name).varint(source.partitions), source.folders);
+}
+
+export function readSource(r: ByteReader): TopicSource {
+  return { ...readRestore(r), topicId: r.uuid() as TopicId, name: r.string(), partitions: r.varint(), folders: readFolders(r) };
+}
+
+function writeRestore(w: ByteWriter, { origin, clusterId, backupId, atMs, firstProducerId }: Restore): ByteWriter {
+  return w.string(origin).uuid(clusterId).string(backupId).varint(atMs).varint(firstProducerId);
+}
+
+function readRestore(r: ByteReader): Restore {
+  return { origin: r.string(), clusterId: r.uuid() as ClusterId, backupId: r.string(), atMs: r.varint(), firstProducerId: r.varint() };
+}
+
+function writeClusterRestore(w: ByteWriter, restore: ClusterRestore): void {
+  writeRestore(w, restore).u8(Number(restore.isCopied));
+}
+
+function readClusterRestore(r: ByteReader): ClusterRestore {
+  return { ...readRestore(r), isCopied: r.u8() === 1 };
+}
+
+function writeTombstone(w: ByteWriter, { topicId, name, atMs, isPurging, folders }: Tombstone): void {
+  writeFolders(w.uuid(topicId).string(name).varint(atMs).u8(Number(isPurging)), folders);
+}
+
+function readTombstone(r: ByteReader): Tombstone {
+  return { topicId: r.uuid() as TopicId, name: r.string(), atMs: r.varint(), isPurging: r.u8() === 1, folders: readFolders(r) };
+}
+
+function writeFolders(w: ByteWriter, folders: readonly TopicFolder[]): void {
+  w.varint(folders.length);
+  for (const { origin, path } of folders) w.string(origin).string(path);
+}
+
+function readFolders(r: ByteReader): TopicFolder[] {
+  return Array.from({ length: r.count(2) }, () => ({ origin: r.string(), path: r.string() }));
+}

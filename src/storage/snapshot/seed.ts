@@ -1,0 +1,243 @@
+/**
+ * Builds a snapshot from record batches, for a log that comes from a backup. A backup has no entries, so this makes some: a no-op where
+ * each term begins, an entry for each batch, and a no-op where the compacted range ends. They depend only on the seed, so all replicas get
+ * the same indexes, terms and chain. Raft never replicates them as entries.
+ */
+import { assert, must } from '../../base/assert.ts';
+import { concat } from '../../base/bytes.ts';
+import type { Disk } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { LOG_ORIGIN } from '../../raft/core/chain.ts';
+import { type Entry, EntryKind } from '../../raft/core/entry.ts';
+import { makeEntry } from '../../raft/core/entry-codec.ts';
+import type { LogPosition, Proposal } from '../../raft/core/types.ts';
+import { splitBatches, storedCrc } from '../../record/batch.ts';
+import { fileSize } from '../disk/files.ts';
+import type { RemoteTier } from '../log/remote-tier.ts';
+import type { LogTerm } from '../log/terms.ts';
+import { MAX_SEGMENT_ENTRIES } from '../log/writer.ts';
+import { batchBaseOffsetAt, batchNextOffsetAt, type Checksums, isRecordBatch } from '../payload.ts';
+import { CleanedSegment } from '../segment/cleaned.ts';
+import { decodeRow, INDEX_ROW_BYTES, type IndexRow, putIndexRow } from '../segment/rows.ts';
+import { Segment } from '../segment/segment.ts';
+import type { LogSettings } from '../types.ts';
+import { chainOf, type SegmentSnapshot, snapshotName, writeSnapshot } from './record.ts';
+import { StagedSnapshot } from './staged.ts';
+
+const NOOP: Proposal = { kind: EntryKind.noop, payload: new Uint8Array(0), recordCount: 0, payloadChecksum: 0 };
+
+export interface LogSeed {
+  /** In order, and at least one. The last one is the term of the log's last entry. */
+  readonly terms: readonly Omit<LogTerm, 'index'>[];
+  readonly logStartOffset: number;
+  /** The batches have the records from here on. The first may begin earlier. */
+  readonly localFrom: number;
+  /** Compaction has cleaned the batches below this offset. The others have no gaps. */
+  readonly cleanedTo: number;
+  readonly nextOffset: number;
+  readonly remote: RemoteTier | undefined;
+  /** Runs of whole batches, in order. One is in memory at a time. */
+  readonly batches: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  /** Returns the owner's state as of the last entry. */
+  readonly state: (lastIndex: number) => Uint8Array;
+}
+
+export interface SeedDirectory {
+  readonly disk: Disk;
+  readonly directory: string;
+  /** The directory name of the Raft group. */
+  readonly group: string;
+  readonly checksums: Checksums;
+}
+
+/**
+ * Writes and verifies the snapshot. What an earlier attempt has left is removed.
+ * @throws CORRUPT_MESSAGE if the batches lack offsets, STORAGE_ERROR, and what reading the batches throws.
+ */
+export async function stageSeed(place: SeedDirectory, settings: LogSettings, seed: LogSeed): Promise<SegmentSnapshot> {
+  const { disk, directory, group, checksums } = place;
+  await disk.removeTree(directory);
+  await disk.makeDirectory(directory);
+  const entries = new SeededEntries(seed);
+  const segments = await writeSegments(place, settings, seed, entries);
+  const { last, terms } = entries;
+  const snapshot: SegmentSnapshot = {
+    group,
+    lastIndex: last.index,
+    lastTerm: last.term,
+    nextOffset: last.nextOffset,
+    logStartOffset: seed.logStartOffset,
+    firstIndex: segments?.firstIndex ?? last.index + 1,
+    firstReplicableIndex: last.index + 1,
+    chain: chainOf(last),
+    terms,
+    configuration: undefined,
+    tombstoneFloor: 0,
+    remote: seed.remote,
+    state: seed.state(last.index),
+  };
+  await writeSnapshot(disk, directory, snapshot, checksums.crc32);
+  const files = [];
+  for (const name of new Set([snapshotName(snapshot), ...(await disk.list(directory))])) {
+    const length = await fileSize(disk, `${directory}/${name}`);
+    if (length > 0) files.push({ name, length });
+  }
+  const staged = await StagedSnapshot.open(disk, directory, group, files, checksums);
+  return staged.verify().finally(() => staged.close());
+}
+
+/** Resolves with undefined if there are no batches. The snapshot then has only state. */
+async function writeSegments(place: SeedDirectory, settings: LogSettings, seed: LogSeed, entries: SeededEntries) {
+  let segments: SeededSegments | undefined;
+  try {
+    for await (const run of seed.batches) {
+      segments ??= new SeededSegments(place, settings, entries.skipTo(Math.min(seed.localFrom, batchBaseOffsetAt(run, 0))), seed.cleanedTo);
+      await segments.add(splitBatches(run).flatMap((batch) => entries.ofBatch(batch)));
+    }
+    if (segments === undefined) entries.skipTo(seed.localFrom);
+    const rest = entries.upTo(seed.nextOffset);
+    await segments?.add(rest);
+    await segments?.closeSegment();
+    return segments;
+  } finally {
+    await segments?.abandonSegment();
+  }
+}
+
+class SeededEntries {
+  last: LogPosition = LOG_ORIGIN;
+  readonly terms: LogTerm[] = [];
+  readonly #seed: LogSeed;
+
+  constructor(seed: LogSeed) {
+    this.#seed = seed;
+  }
+
+  /** Passes the terms whose records are not local. Returns the position after which the segments begin. */
+  skipTo(offset: number): LogPosition {
+    this.#termsUpTo(offset);
+    assert(this.terms.length > 0, 'a term begins at or before the first record', offset);
+    return this.#append(NOOP, offset);
+  }
+
+  ofBatch(payload: Uint8Array): Entry[] {
+    const [baseOffset, nextOffset] = [batchBaseOffsetAt(payload, 0), batchNextOffsetAt(payload, 0)];
+    const proposal = { kind: EntryKind.batch, payload, recordCount: nextOffset - baseOffset, payloadChecksum: storedCrc(payload) };
+    return [...this.upTo(baseOffset), this.#append(proposal, nextOffset)];
+  }
+
+  /** Returns the no-ops that come before a batch at this offset. */
+  upTo(offset: number): Entry[] {
+    const { cleanedTo } = this.#seed;
+    const from = this.last.nextOffset;
+    if (offset < from || offset > Math.max(from, cleanedTo))
+      throw new FlotillaError('CORRUPT_MESSAGE', `The backup goes on at offset ${offset} instead of ${from}. Use another backup.`);
+    const noops = this.#termsUpTo(offset);
+    if (offset === cleanedTo && this.last.nextOffset < offset) noops.push(this.#append(NOOP, offset));
+    return noops;
+  }
+
+  #termsUpTo(offset: number): Entry[] {
+    const { terms } = this.#seed;
+    const noops: Entry[] = [];
+    for (let next = terms[this.terms.length]; next !== undefined && next.offset <= offset; next = terms[this.terms.length]) {
+      this.terms.push({ ...next, index: this.last.index + 1 });
+      noops.push(this.#append(NOOP, Math.max(next.offset, this.last.nextOffset)));
+    }
+    return noops;
+  }
+
+  #append(proposal: Proposal, nextOffset: number): Entry {
+    const { term } = must(this.terms.at(-1), 'an entry has a term');
+    const entry = makeEntry({ ...proposal, index: this.last.index + 1, term, nextOffset, previous: this.last });
+    this.last = entry;
+    return entry;
+  }
+}
+
+interface OpenSegment {
+  readonly files: Segment | CleanedSegment;
+  /** The position before it. */
+  readonly after: LogPosition;
+  bytes: number;
+  unwritten: Entry[];
+  last: Entry;
+}
+
+class SeededSegments {
+  readonly firstIndex: number;
+  readonly #place: SeedDirectory;
+  readonly #settings: LogSettings;
+  readonly #cleanedTo: number;
+  #closedTo: LogPosition;
+  #open: OpenSegment | undefined;
+
+  constructor(place: SeedDirectory, settings: LogSettings, after: LogPosition, cleanedTo: number) {
+    this.firstIndex = after.index + 1;
+    this.#place = place;
+    this.#settings = settings;
+    this.#cleanedTo = cleanedTo;
+    this.#closedTo = after;
+  }
+
+  async add(entries: readonly Entry[]): Promise<void> {
+    for (const entry of entries) {
+      if (this.#open !== undefined && !this.#fits(this.#open, entry)) await this.closeSegment();
+      if (this.#open === undefined)
+        this.#open = { files: await this.#create(), after: this.#closedTo, bytes: 0, unwritten: [], last: entry };
+      this.#open.unwritten.push(entry);
+      this.#open.bytes += entry.payload.length;
+      this.#open.last = entry;
+    }
+    if (this.#open !== undefined) await write(this.#open);
+  }
+
+  async closeSegment(): Promise<void> {
+    const open = must(this.#open, 'a segment is open');
+    const { files, last } = open;
+    await write(open);
+    if (files instanceof Segment) {
+      await files.writeDeferred();
+      await files.close();
+    } else {
+      await files.finish(rowOf(last));
+      await files.publish(rowOf(last));
+    }
+    this.#closedTo = last;
+    this.#open = undefined;
+  }
+
+  async abandonSegment(): Promise<void> {
+    const files = this.#open?.files;
+    await (files instanceof Segment ? files.close() : files?.abandon());
+  }
+
+  #fits({ files, after, bytes, last }: OpenSegment, entry: Entry): boolean {
+    const { segmentBytes, segmentRecords = Number.POSITIVE_INFINITY } = this.#settings;
+    const hasRoom = bytes + entry.payload.length <= segmentBytes && entry.index - after.index <= MAX_SEGMENT_ENTRIES;
+    if (files instanceof CleanedSegment) return hasRoom && last.nextOffset < this.#cleanedTo;
+    return hasRoom && entry.nextOffset - after.nextOffset <= segmentRecords;
+  }
+
+  async #create(): Promise<OpenSegment['files']> {
+    const { disk, directory, checksums } = this.#place;
+    const base = { index: this.#closedTo.index + 1, offset: this.#closedTo.nextOffset };
+    if (base.offset < this.#cleanedTo) return CleanedSegment.begin(disk, directory, checksums, { ...base, generation: 1 });
+    return new Segment(disk, directory, checksums, { ...base, generation: 0 }, undefined);
+  }
+}
+
+async function write({ files, unwritten }: OpenSegment): Promise<void> {
+  const entries = unwritten.splice(0);
+  if (entries.length === 0) return;
+  if (files instanceof Segment) return files.append(entries);
+  const batches = entries.filter(isRecordBatch);
+  await files.add(batches.map(rowOf), concat(batches.map(({ payload }) => payload)));
+}
+
+/** The row that the entry would have had before its segment was cleaned. */
+function rowOf(entry: Entry): IndexRow {
+  const row = new Uint8Array(INDEX_ROW_BYTES);
+  putIndexRow(row, 0, entry, { position: 0, timestampBefore: -1 });
+  return decodeRow(row, 0);
+}

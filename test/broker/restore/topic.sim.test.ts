@@ -1,0 +1,93 @@
+import { expect, it, vi } from 'vitest';
+import { TransactionRouter } from '../../../src/broker/transactions/router.ts';
+import { textOf } from '../sim-world.ts';
+import { RestoreWorld, values } from './world.ts';
+
+const SHORT_DELAY = { 'flotilla.remote.delete.delay.ms': 8_000, 'flotilla.backup.interval.ms': 2_000 };
+
+it('brings a topic back to its running clients, and keeps its objects until it is deleted again', async () => {
+  await using world = await RestoreWorld.start({ brokers: 3, settings: SHORT_DELAY });
+  const { admin, sim, store } = world;
+  const topicId = await world.create('orders');
+  const producer = sim.client.producer();
+  await world.settle(producer.send('orders', { value: 'first' }));
+  await world.settle(admin.queues.reset({ topic: 'orders', group: 'mailers' }, 'end'));
+  await world.send('orders', values(0, 30));
+  for (const group of ['a', 'b']) await world.settle(admin.groups.resetOffsets(group, [{ topic: 'orders', partition: 0, offset: 12 }]));
+  await world.run(3_000);
+  await world.settle(admin.deleteTopic('orders'));
+  const next = sim.client
+    .subscribe(/^orders$/, { group: 'a' })
+    [Symbol.asyncIterator]()
+    .next();
+  await world.run(4_000);
+  const { topics } = await world.settle(admin.restoreTopic('orders'));
+  expect(topics).toMatchObject([{ name: 'orders', topicId: expect.not.stringMatching(topicId), partitions: [{ endOffset: 31 }] }]);
+  expect((await world.settle(admin.restoreTopic('orders'))).topics).toEqual(topics);
+  expect((await world.settle(next)).value).toMatchObject({ offset: 12 });
+  expect(await world.offsets('b')).toEqual({ orders: 12 });
+  const queue = sim.client.queue('orders', { group: 'mailers' });
+  expect(textOf((await world.settle(queue[Symbol.asyncIterator]().next())).value!)).toBe(values(0, 1)[0]);
+  await world.settle(queue.close({ deadlineMs: 100 }));
+  await world.settle(producer.send('orders', { value: 'again' }));
+  await world.run(15_000);
+  expect(await world.read('orders')).toEqual(['first', ...values(0, 30), 'again']);
+  await sim.refused(admin.restoreTopic('orders', { as: 'twice' }), 'RESOURCE_NOT_FOUND', /It was restored as orders/);
+
+  const objects = store.keys(/topics/);
+  expect(objects.join()).toContain(topicId);
+  await world.settle(admin.deleteTopic('orders'));
+  await world.run(7_000);
+  expect(store.keys(/topics/)).toEqual(expect.arrayContaining(objects));
+  const heal = store.inject({ kind: 'down', requests: ['delete'], keys: /topics/ });
+  const { metadata } = await world.broker();
+  await world.until(() => [...(metadata.image.tombstones?.values() ?? [])].some(({ isPurging }) => isPurging));
+  await sim.refused(admin.restoreTopic('orders'), 'RESOURCE_NOT_FOUND', /delete.delay.ms has passed/);
+  await sim.restartAll();
+  heal();
+  await world.until(() => store.keys(RegExp(topicId.slice(0, 16))).length === 0);
+});
+
+it('commits what was decided at the cut, and aborts the rest, in a topic and in a cluster', async () => {
+  await using world = await RestoreWorld.start();
+  await world.create('orders');
+  const write = (value: string) =>
+    world.begin(value, async (tx) => {
+      await tx.send('orders', { value });
+      tx.commitOffsets({ group: 'billing', offsets: [{ topic: 'orders', partition: 0, offset: 1 }] });
+    });
+  await write('open');
+  const commit = await write('decided');
+  const markers = vi.spyOn(TransactionRouter.prototype, 'writeMarker').mockReturnValue(new Promise(() => {}));
+  await world.settle(commit());
+  markers.mockRestore();
+  await world.backUp();
+  await using other = await world.another();
+  await other.restore(world);
+  await world.settle(world.admin.deleteTopic('orders'));
+  await world.settle(world.admin.restoreTopic('orders'));
+  for (const each of [world, other])
+    expect([await each.read('orders'), await each.offsets('billing')]).toEqual([['decided'], { orders: 1 }]);
+});
+
+it('says what to do if the name is in use, was used twice, or is in no backup', async () => {
+  await using world = await RestoreWorld.start();
+  const { admin, sim } = world;
+  const topicId = await world.create('orders');
+  await world.send('orders', ['kept']);
+  await world.backUp();
+  await sim.refused(admin.restoreTopic('orders'), 'RESOURCE_NOT_FOUND', /It was not deleted/);
+  await world.settle(admin.deleteTopic('orders'));
+  await world.create('orders');
+  await sim.refused(admin.restoreTopic('orders'), 'TOPIC_ALREADY_EXISTS', /--as/);
+  await sim.refused(admin.restoreTopic('orders', { as: '_schemas' }), 'INVALID_TOPIC_EXCEPTION', /reserves/);
+  await world.settle(admin.deleteTopic('orders'));
+  await sim.refused(admin.restoreTopic('orders'), 'INVALID_REQUEST', RegExp(`--id:[^]*${topicId}`));
+  await world.settle(admin.restoreTopic('orders', { topicId, as: 'copy', validateOnly: true }));
+  expect(await world.settle(admin.listTopics())).toEqual([]);
+  await world.settle(admin.restoreTopic('orders', { topicId, as: 'copy' }));
+  expect(await world.read('copy')).toEqual(['kept']);
+  await sim.refused(admin.restoreTopic('orders'), 'RESOURCE_NOT_FOUND', /None was taken while it existed/);
+  await world.configure({ 'flotilla.backup.interval.ms': '0' });
+  await sim.refused(admin.restoreTopic('orders'), 'RESOURCE_NOT_FOUND', /Backups are off/);
+});

@@ -1,0 +1,50 @@
+/** The metadata of restores and deleted topics, from feature level 15. */
+import type { BrokerId, ClusterId, DirectoryId, TopicId } from '../../src/base/ids.ts';
+import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
+import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
+import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
+import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
+import type { Format } from './formats.ts';
+
+const idOf = (digit: string) => digit.repeat(32) as TopicId;
+const clusterId = 'c'.repeat(32) as ClusterId;
+const from = { origin: 's3://old/flotilla', clusterId, backupId: '0001790000000000-0123456789abcdef' };
+const begun = { ...from, atMs: 1_790_000_060_000, firstProducerId: 1_001 };
+const restore = { ...begun, isCopied: true };
+const folders = [from.origin, ''].map((origin) => ({ origin, path: `${clusterId}/topics/${idOf('2')}/` }));
+const source = { ...begun, topicId: idOf('2'), name: 'orders', partitions: 1, folders };
+const tombstone = { topicId: idOf('3'), name: 'gone', atMs: 1_790_000_070_000, isPurging: true, folders };
+const disks = [{ brokerId: 1 as BrokerId, directoryId: 'd'.repeat(32) as DirectoryId }];
+const placed = { type: 'createTopic', configs: new Map(), disks, partitions: [[0]] } as const;
+
+const records: readonly MetadataRecord[] = [
+  { type: 'featureLevel', level: 15 },
+  { type: 'clusterRestore', restore },
+  { ...placed, topicId: idOf('1'), name: 'restored', firstReplicaId: 1 },
+  { type: 'topicSource', topicId: idOf('1'), source },
+  { ...placed, topicId: idOf('5'), name: 'plain', firstReplicaId: 2 },
+  { type: 'setTombstone', tombstone },
+  { type: 'setTombstone', tombstone: { ...tombstone, topicId: idOf('4'), isPurging: false } },
+  { type: 'removeTombstone', deletedTopicId: idOf('4') },
+];
+
+export const restoreFormats: readonly Format[] = [
+  {
+    name: 'metadata-restores-v0',
+    write: () => encodeRecords(metadataCodec, records),
+    read: (bytes) => decodeRecords(metadataCodec, bytes),
+    says: records,
+    uncovered: 'all',
+  },
+  {
+    name: 'metadata-image-v10',
+    write: () => encodeImage(applyRecords(emptyImage, 1, records).image),
+    read(bytes) {
+      const image = decodeImage(bytes);
+      const sources = ['1', '5'].map((digit) => image.topics.get(idOf(digit))?.source);
+      return { restore: image.restore, sources, tombstones: [...(image.tombstones?.values() ?? [])] };
+    },
+    says: { restore, sources: [source, undefined], tombstones: [tombstone] },
+    uncovered: 'all',
+  },
+];
