@@ -1,8 +1,10 @@
-/** Chooses the backup to restore. Errors: RESOURCE_NOT_FOUND, INVALID_REQUEST, those of Bucket. */
+/** Chooses the backup to restore. Errors: RESOURCE_NOT_FOUND, INVALID_REQUEST, INVALID_CONFIG (the URL), those of Bucket. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import { many, quoted } from '../../base/format-value.ts';
 import type { ClusterId } from '../../base/ids.ts';
 import { RemoteStorageError } from '../../base/object-store.ts';
+import { parseStoreUrl } from '../../base/store-url.ts';
 import type { BackupName, Tombstone } from '../../metadata/restores.ts';
 import { listBackups, listClusters, readRoot } from '../backup/stored.ts';
 import type { Bucket } from '../remote/bucket.ts';
@@ -25,7 +27,7 @@ export function timeText(ms: number): string {
 }
 
 export function originOf({ buckets }: RemoteStorage, url: string): string {
-  const origin = url.replace(/\/$/, '');
+  const origin = parseStoreUrl(url).url;
   return origin === buckets.own.url ? '' : origin;
 }
 

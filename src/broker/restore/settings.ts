@@ -102,16 +102,21 @@ function planSecurity(config: BrokerConfig, own: SecurityImage, stored: Security
     if (stored.acls.size > 0) notes.push('The backup has ACLs, and these brokers enforce none. Set authorizer.class.name.');
     return { records, notes };
   }
+  const kept = keepingOperator(config, own, records, by);
+  return { records: kept.records, notes: [...notes, ...kept.notes] };
+}
+
+/** The rule that admits the operator comes first, so that the operator can resume the restore after any entry. */
+function keepingOperator(config: BrokerConfig, own: SecurityImage, records: readonly SecurityRecord[], by: Operator): SettingsPlan {
+  const { principal, host, claimedGroups } = by;
   const mayAlter = (changes: readonly SecurityRecord[]) =>
-    administratorTest(config.security, changes.reduce(applySecurityRecord, own), by.host)(by.principal, by.claimedGroups);
-  if (mayAlter(records)) return { records, notes };
-  const { principal, host } = by;
-  const ofCluster = { resourceType: 'cluster', resourceName: CLUSTER_NAME, patternType: 'literal' } as const;
-  const granted = [
-    { type: 'addAcl', acl: { ...ofCluster, principal, host, operation: 'alter', permission: 'allow' } } as const,
-    ...records,
-  ];
-  if (mayAlter(granted))
-    return { records: granted, notes: [...notes, `${principal} gets alter on the cluster from ${host}, to stay an administrator.`] };
-  throw new FlotillaError('INVALID_REQUEST', `The backup's ACLs deny ${principal} alter on the cluster. Restore as a user in super.users.`);
+    administratorTest(config.security, changes.reduce(applySecurityRecord, own), host)(principal, claimedGroups);
+  const rules = records.filter((record) => 'acl' in record && record.acl.resourceType === 'cluster');
+  const resource = { resourceType: 'cluster', resourceName: CLUSTER_NAME, patternType: 'literal' } as const;
+  const grant = { type: 'addAcl', acl: { ...resource, principal, host, operation: 'alter', permission: 'allow' } } as const;
+  const first = rules.length === 0 ? [] : [rules.find((rule) => mayAlter([rule])) ?? grant];
+  if (!mayAlter([...first, ...records]))
+    throw new FlotillaError('INVALID_REQUEST', `The backup's ACLs deny ${principal} alter on the cluster. Restore as one of super.users.`);
+  const notes = first.includes(grant) ? [`${principal} gets alter on the cluster from ${host}, to stay an administrator.`] : [];
+  return { records: [...first, ...records], notes };
 }

@@ -1,8 +1,10 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WORKERS_GROUP } from '../../../src/base/internal-topics.ts';
 import { loadCron } from '../../../src/broker/schedules/calendar.ts';
+import { Client } from '../../../src/client/client.ts';
 import { CONFIGS_TOPIC } from '../../../src/contracts/connect-state.ts';
 import { SEED } from '../../seeds.ts';
+import { ALICE, CLOSED, ClosedCluster } from '../access/closed-cluster.ts';
 import { textOf } from '../sim-world.ts';
 import { FROM, RestoreWorld, values } from './world.ts';
 
@@ -140,15 +142,15 @@ describe('the backup of a busy cluster', () => {
   async function expectOnEachBroker(world: RestoreWorld): Promise<void> {
     await world.send('orders', ['new']);
     await world.run(10_000);
-    const chains = new Set<string>();
+    const snapshots = new Set<string>();
     for (const { id } of world.sim.cluster.machines) {
       const { partitions, metadata } = await world.broker(id);
       expect([...metadata.image.topics.values()].flatMap((topic) => topic.partitions.filter((each) => each.targetEpoch > 0))).toEqual([]);
-      chains.add(JSON.stringify(partitions.find(partitions.topicIdOf('orders'), 0).log.lastSnapshot));
+      snapshots.add(JSON.stringify(partitions.find(partitions.topicIdOf('orders'), 0).log.lastSnapshot));
       for (const topic of ['orders', 'table']) await world.settle(world.admin.transferLeader(topic, 0, id));
       expect([await world.read('orders'), await world.read('table')]).toEqual([[...orders, 'new'], table]);
     }
-    expect(chains.size).toBe(1);
+    expect(snapshots.size).toBe(1);
   }
 
   it('is refused by a cluster with records or workers, and replaces what was created without them', async () => {
@@ -277,21 +279,36 @@ it('pauses retention by age, and deletes borrowed objects only after the hand-ov
 it('keeps the operator in, and brings back users, ACLs and quotas', async () => {
   await using old = await RestoreWorld.start();
   await old.create('orders');
-  for (const user of ['admin', 'alice']) await old.setUser(user, 'the old password');
-  await old.settle(old.admin.acls.create({ principal: 'User:admin', operation: 'alter', resourceType: 'cluster' }));
-  await old.settle(old.admin.quotas.alter({ user: 'alice' }, { set: { producer_byte_rate: 1_000 } }));
+  const before = await old.settle(Client.open(old.sim.cluster.client('operator'), { bootstrap: old.sim.cluster.bootstrap }));
+  for (const user of ['admin', 'carol']) await old.settle(before.admin.users.set(user, 'the old password'));
+  await old.settle(before.close());
+  const right = { operation: 'alter', resourceType: 'cluster' } as const;
+  await old.settle(
+    old.admin.acls.create([
+      { ...right, principal: 'User:admin' },
+      { ...right, principal: 'User:bob', permission: 'deny' },
+    ]),
+  );
+  await old.settle(old.admin.quotas.alter({ user: 'carol' }, { set: { producer_byte_rate: 1_000 } }));
   await old.backUp();
-  const settings = {
-    'authorizer.class.name': 'StandardAuthorizer',
-    'allow.everyone.if.no.acl.found': 'true',
-  };
-  await using world = await old.another({ settings });
-  await world.setUser('admin', 'the new password');
-  const [{ metadata }, { security: stored }] = [await world.broker(), (await old.broker()).metadata.image];
-  const own = metadata.image.security.users.get('admin');
-  const { notes } = await world.restore(old);
-  expect(notes).toEqual(['User admin keeps the password of this cluster.', expect.stringMatching(/^User:ANONYMOUS gets alter/)]);
-  const { users, quotas } = metadata.image.security;
-  expect([users.get('admin'), users.get('alice'), [...quotas]]).toEqual([own, stored.users.get('alice'), [...stored.quotas]]);
-  expect((await world.settle(world.admin.acls.list())).map(({ principal }) => principal).sort()).toEqual(['User:ANONYMOUS', 'User:admin']);
+  const guarded = { 'authorizer.class.name': 'StandardAuthorizer', 'allow.everyone.if.no.acl.found': 'true' };
+  await using closed = await new ClosedCluster(3, () => ({ ...CLOSED, ...guarded, 'flotilla.remote.storage.url': FROM })).start();
+  for (const [key, object] of old.store.objects) closed.cluster.stores.at(FROM).objects.set(key, object);
+  const as = async (username: string, password: string) => (await closed.client({ sasl: { ...ALICE, username, password } })).admin;
+  const { admin } = await closed.client();
+  await closed.settle(admin.users.set('admin', 'the new password'));
+  await expect(closed.settle((await as('bob', 'builder')).restoreCluster({ from: FROM }))).rejects.toThrow(/ACLs deny User:bob/);
+  const { notes } = await closed.settle(admin.restoreCluster({ from: FROM }));
+  expect(notes).toEqual(['User admin keeps the password of this cluster.', expect.stringMatching(/^User:alice gets alter/)]);
+  expect((await closed.settle(admin.acls.list())).map(({ principal }) => principal).sort()).toEqual([
+    'User:admin',
+    'User:alice',
+    'User:bob',
+  ]);
+  expect(await closed.settle((await as('admin', 'the new password')).whoAmI())).toMatchObject({ principal: 'User:admin' });
+  await expect(closed.settle((await as('carol', 'the old password')).acls.list())).rejects.toMatchObject({
+    code: 'CLUSTER_AUTHORIZATION_FAILED',
+  });
+  await closed.settle(admin.acls.create({ ...right, principal: 'User:alice', operation: 'describe-configs' }));
+  expect(await closed.settle(admin.quotas.list())).toEqual(await old.settle(old.admin.quotas.list()));
 });

@@ -3,7 +3,6 @@
 import { expect } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
 import type { BrokerContext } from '../../../src/broker/operations/context.ts';
-import { Client } from '../../../src/client/client.ts';
 import type { Transaction } from '../../../src/client/index.ts';
 import type { SimStores } from '../../../src/testing/world/object-store.ts';
 import { SimWorld, textOf } from '../sim-world.ts';
@@ -119,12 +118,6 @@ export class RestoreWorld implements AsyncDisposable {
   async offsets(group: string): Promise<Record<string, number>> {
     const { offsets } = await this.settle(this.admin.groups.describe(group));
     return Object.fromEntries(offsets.map(({ topic, offset }) => [topic, offset]));
-  }
-
-  async setUser(name: string, password: string): Promise<void> {
-    const { cluster } = this.sim;
-    const client = await this.settle(Client.open(cluster.client('operator'), { bootstrap: cluster.bootstrap }));
-    await this.settle(client.admin.users.set(name, password).finally(() => client.close()));
   }
 
   backUp() {

@@ -8,10 +8,7 @@ import { freePorts, TemporaryDirectory } from '../../processes.ts';
 import { SEED } from '../../seeds.ts';
 import { Running, statusOf } from '../../worker/processes.ts';
 import { OpenSearchServer } from './opensearch-server.ts';
-import { createShop, expectSameSales, SALES, type Sales, SHOP, SLOWLY, startTraffic, variablesOf } from './shop.ts';
-
-/** They take less time to create, and to move when a broker dies. */
-const FEW_COORDINATORS = { FLOTILLA_OFFSETS_TOPIC_NUM_PARTITIONS: '3', FLOTILLA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '3' };
+import { createShop, expectSameSales, FEW_COORDINATORS, SALES, type Sales, SHOP, SLOWLY, startTraffic, variablesOf } from './shop.ts';
 
 test('the index equals what PostgreSQL computes, after a worker and a broker were killed', async () => {
   await using opened = new AsyncDisposableStack();

@@ -13,6 +13,9 @@ export const SLOWLY = { interval: 400, timeout: 120_000 };
 export const SALES = `SELECT city, count(*)::int AS orders, sum(amount)::float8 AS revenue
   FROM orders JOIN customers ON customer_id = customers.id WHERE status <> 'cancelled' GROUP BY city`;
 
+/** They take less time to create, and to move when a broker dies. */
+export const FEW_COORDINATORS = { FLOTILLA_OFFSETS_TOPIC_NUM_PARTITIONS: '3', FLOTILLA_TRANSACTION_STATE_LOG_NUM_PARTITIONS: '3' };
+
 export type Sales = { city: string; orders: number; revenue: number };
 
 export async function createShop({ host, port, user, password }: PostgresqlServer): Promise<void> {
