@@ -30,6 +30,7 @@ import { SimDisk } from '../../src/testing/world/disk.ts';
 import { securityRecords, securityText } from '../metadata/security-examples.ts';
 import { compression, text } from '../record/fixtures.ts';
 import { batchPayload, checksums, seeded, TestEnvironment } from '../storage/fixture.ts';
+import { backupFormats } from './backups.ts';
 import { encryptedBodyFormat } from './encrypted-body.ts';
 import {
   batch,
@@ -188,6 +189,7 @@ export const formats: readonly Format[] = [
   ...transactionFormats,
   ...offsetsLogFormats,
   encryptedBodyFormat,
+  ...backupFormats,
   ...workersFormats,
   ...teamsFormats,
   ...featureLevelFormats,

@@ -1,8 +1,12 @@
 /** Assembles both sides of backups: every broker's, and the active controller's. */
+
 import { Backups } from '../backup/backups.ts';
 import { CutParticipant } from '../backup/participant.ts';
+import type { BrokerContext } from '../operations/context.ts';
 import { failureOf } from '../operations/failures.ts';
+import type { Partition } from '../partition/partition.ts';
 import { backupPeerHandlers } from '../rpc/backups.ts';
+import { isUploaded } from '../tiers/partition-tier.ts';
 import type { BrokerComponents } from './services.ts';
 
 /** A backup leaves a partition to the remote tier while more than this many segments wait for their upload. */
@@ -20,14 +24,21 @@ export function assembleBackups({ assemblyContext, hosted, quorum: { quorum }, u
     partitions,
     hold: decisionHold,
     pauses: upkeep.cleaner.pauses,
-    isFarBehind(partition) {
-      const { pendingBytes = 0, behindMs = 0 } = broker.tiers?.statusOf(partition) ?? {};
-      return behindMs > 0 && pendingBytes > FAR_BEHIND_SEGMENTS * remote.config().segmentBytes;
-    },
+    isFarBehind: (partition) => backlogOf(broker, partition) > FAR_BEHIND_SEGMENTS * remote.config().segmentBytes,
   });
   const leading = () => (quorum.controller?.active ? quorum.replica : undefined);
   const backups = new Backups({ ...shared, metadata, log, clock, leading, callPeer: others.callPeer });
   parts.add('cuts', participant);
   broker.backups = parts.add('backups', backups);
   dispatcher.addUnary(...backupPeerHandlers(broker, participant, backups));
+}
+
+/** About how many bytes the remote tier could take now. Those behind an open transaction can go only into packs. */
+function backlogOf({ tiers }: BrokerContext, partition: Partition): number {
+  const { remote, logStartOffset, nextOffset, sizeBytes } = partition.log;
+  const from = Math.max(logStartOffset, remote?.endOffset ?? 0);
+  if (!isUploaded(partition, true) || from >= nextOffset) return 0;
+  // The first backup may begin before the tier has measured the log.
+  const pendingBytes = tiers?.statusOf(partition)?.pendingBytes || (remote === undefined ? sizeBytes : 0);
+  return (pendingBytes * (partition.lastStableOffset - from)) / (nextOffset - from);
 }

@@ -34,7 +34,7 @@ export interface BackupsOptions extends Omit<BackupContext, 'signal'> {
 /** One term of the controller, with backups on. */
 interface Tenure {
   readonly term: number;
-  readonly onSinceMs: number;
+  onSinceMs: number;
   readonly series: BackupSeries;
   /** Monotonic. */
   last?: { readonly beganMs: number; readonly endedMs: number };
@@ -114,6 +114,7 @@ export class Backups {
     if (term === undefined) this.#tenure = undefined;
     else if (term !== this.#tenure?.term)
       this.#tenure = { term, onSinceMs: Math.floor(environment.wallMs()), series: new BackupSeries(this.#context), setbacks: 0 };
+    else if (this.#isEmpty(this.#tenure) && this.#tenure.failure === undefined) this.#tenure.onSinceMs = Math.floor(environment.wallMs());
     return this.#tenure;
   }
 
@@ -163,6 +164,8 @@ export class Backups {
     checkLevel(metadata.image.featureLevel);
     await series.refresh();
     if (request === undefined && this.#isEmpty(tenure)) return;
+    if (metadata.image.restore?.isCopied === false)
+      throw new FlotillaError('INVALID_REQUEST', 'This cluster has only a part of its topics yet. Let flotilla cluster restore finish.');
     await series.audit(request !== undefined);
     if (request?.isFull) series.retireAll();
     const { backup, isUnfinished } = await runRound(this.#context, series, () => this.#confirm(tenure));

@@ -52,6 +52,8 @@ export class Cut {
   readonly #earlier: Earlier;
   /** The brokers that take part, and the partitions that each must upload. */
   readonly #uploads = new Map<BrokerId, string[]>();
+  /** How long the hold has waited for each broker. */
+  readonly #spentMs = new Map<BrokerId, number>();
 
   /** `orderMs` is the time in the id. */
   constructor(context: BackupContext, earlier: Earlier, orderMs: number, leftOut: ReadonlyMap<BrokerId, string>) {
@@ -114,16 +116,26 @@ export class Cut {
     throwIfAborted(signal);
   }
 
-  /** Only the first failure counts against its broker, because it ends the cut for the others. */
+  /** Only the first failure counts against a broker, because it ends the cut for the others. */
   #step<T>(call: (broker: BrokerId) => Promise<T>): Promise<T[]> {
+    const { environment } = this.#context;
+    const sinceMs = environment.monotonicMs();
     let failure: FlotillaError | undefined;
     const calls = Array.from(this.#uploads.keys(), (broker) =>
-      call(broker).catch((error: unknown) => {
-        failure ??= new FlotillaError('BROKER_NOT_AVAILABLE', this.#lost(broker, error));
-        throw failure;
-      }),
+      call(broker)
+        .finally(() => this.#spentMs.set(broker, (this.#spentMs.get(broker) ?? 0) + environment.monotonicMs() - sinceMs))
+        .catch((error: unknown) => {
+          failure ??= new FlotillaError('BROKER_NOT_AVAILABLE', this.#lost(this.#tooSlow() ?? broker, error));
+          throw failure;
+        }),
     );
     return Promise.all(calls);
+  }
+
+  /** The hold ends first on the fast brokers, so the one that reports that is not the cause. */
+  #tooSlow(): BrokerId | undefined {
+    const [slowest] = [...this.#spentMs].sort(([, one], [, other]) => other - one);
+    return slowest !== undefined && slowest[1] > HOLD_MS / 2 ? slowest[0] : undefined;
   }
 
   #lost(broker: BrokerId, error: unknown): string {

@@ -84,6 +84,33 @@ describe('a backup', () => {
     expect(entryOf(next, 'a').extents).toEqual(entryOf(ahead, 'a').extents);
   });
 
+  it('does not extend records that a cluster from older directories never had', async () => {
+    await using world = await BackupWorld.start();
+    const { cluster } = world.sim;
+    const topic = await world.sim.createTopic('a');
+    const copies = cluster.machines.map((machine) => ({ machine, content: cluster.copyDisk(machine, machine, true) }));
+    await world.sim.send(topic, 'discarded');
+    await world.create();
+    world.store.inject({ kind: 'down' });
+    for (const { machine, content } of copies) {
+      cluster.kill(machine.id);
+      machine.replaceDisk(content);
+    }
+    await cluster.startAll();
+    await world.sim.send(topic, 'v', 'w');
+    world.store.heal();
+    expect(await world.values(await world.create(), 'a')).toEqual(['v', 'w']);
+  });
+
+  it('leaves out a partition whose uploads to the remote tier are far behind', async () => {
+    await using world = await BackupWorld.start({ 'flotilla.remote.segment.bytes': 1024 });
+    const [topic] = [await world.sim.createTopic('a'), await world.sim.createTopic('b')];
+    world.store.inject({ kind: 'down', keys: /segment$/ });
+    await world.sim.send(topic, 'x'.repeat(200_000));
+    await world.run(3_000);
+    expect(summaryOf(await world.create()).stale).toMatchObject([{ topic: 'a', reason: 'Its older records are still being uploaded.' }]);
+  });
+
   it('says why it fails while the store is down, and is refused while backups are off', async () => {
     await using world = await BackupWorld.start();
     await world.sim.createTopic('a');

@@ -1,0 +1,77 @@
+/** `list` and `verify` read a real folder, with the objects of a simulated cluster. `create` calls a mock. */
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { afterEach, beforeAll, beforeEach, expect, it } from 'vitest';
+import type { CreatedBackup } from '../../../src/client/index.ts';
+import type { SimObject } from '../../../src/testing/world/object-store.ts';
+import { BackupWorld } from '../../broker/backup/world.ts';
+import { flotilla } from '../command-line.ts';
+import { FakeCluster } from '../fake.ts';
+
+const KEY = Buffer.from(Array.from({ length: 32 }, (_, at) => at * 7)).toString('base64');
+let objects: ReadonlyMap<string, SimObject>;
+let [first, last]: (CreatedBackup | undefined)[] = [];
+let folder: string;
+
+const backup = (...argv: string[]) =>
+  flotilla(['backup', ...argv, '--from', pathToFileURL(folder).href], { env: { FLOTILLA_REMOTE_STORAGE_ENCRYPTION_KEYS: KEY } });
+
+beforeAll(async () => {
+  await using world = await BackupWorld.start({ 'flotilla.remote.storage.encryption.keys': KEY, 'flotilla.remote.segment.ms': 1 });
+  const topic = await world.sim.createTopic('orders');
+  first = await world.sim.settle(world.admin.createBackup());
+  await world.sim.send(topic, 'a', 'b', 'c');
+  await world.run(4_000);
+  last = await world.sim.settle(world.admin.createBackup());
+  objects = world.store.objects;
+});
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), 'flotilla-backup-'));
+  for (const [key, { bytes }] of objects) {
+    mkdirSync(dirname(join(folder, key)), { recursive: true });
+    writeFileSync(join(folder, key), bytes);
+  }
+});
+
+afterEach(() => rmSync(folder, { recursive: true }));
+
+it('lists the newest backups, and says that there are more', async () => {
+  const { json, code } = await backup('list', '--json');
+  expect([code, json]).toMatchObject([0, [{ id: first?.id }, { id: last?.id, topics: 1, partitions: 1, staleCount: 0, error: null }]]);
+  const { out, err } = await backup('list', '--max', '1');
+  expect(out).toMatch(new RegExp(`^CLUSTER .* STALE\n${last?.clusterId} +${last?.id} .*Z +1 +1 +0\n$`));
+  expect(err).toContain('has 2 backups');
+});
+
+it.each([[[]], [['--quick']]])('names the offsets of a missing segment with %j', async (flags) => {
+  expect(await backup('verify', ...flags)).toMatchObject({ code: 0, out: expect.stringContaining('0 problems') });
+  for (const key of objects.keys()) if (key.endsWith('.segment')) rmSync(join(folder, key));
+  expect(await backup('verify', ...flags)).toMatchObject({
+    code: 1,
+    out: expect.stringMatching(/orders\/0, offsets 0 to 2: .* is missing/),
+  });
+  expect((await backup('verify', '--json', ...flags)).json).toMatchObject({ id: last?.id, problemCount: 1, problems: [{ nextOffset: 3 }] });
+  expect((await backup('verify', '--backup', `${first?.id}`, ...flags)).code).toBe(0);
+});
+
+it('says what is wrong with the key, the store, the cluster or the backup', async () => {
+  const refusal = (code: number, text: string) => ({ code, err: expect.stringContaining(text) });
+  expect(await flotilla(['backup', 'verify', '--from', pathToFileURL(folder).href])).toMatchObject(refusal(1, 'is encrypted'));
+  expect(await flotilla(['backup', 'verify'])).toMatchObject(refusal(2, '--from URL'));
+  expect(await backup('verify', '--backup', 'yesterday')).toMatchObject(refusal(1, 'no such backup'));
+  expect(await backup('list', '--cluster', 'other')).toMatchObject(refusal(1, 'no backup of cluster other'));
+  cpSync(join(folder, `${last?.clusterId}`), join(folder, 'f'.repeat(32)), { recursive: true });
+  expect(await backup('verify')).toMatchObject(refusal(2, 'several clusters'));
+  expect((await backup('verify', '--cluster', `${last?.clusterId}`)).code).toBe(0);
+  expect(await backup('list')).toMatchObject(refusal(0, 'moved after its encryption'));
+});
+
+it('exits with 1 if a new backup has stale partitions', async () => {
+  const cluster = new FakeCluster();
+  expect(await flotilla(['backup', 'create', '--json'], { cluster })).toMatchObject({ code: 0, json: { id: 'b1' } });
+  cluster.backup = { ...cluster.backup, staleCount: 1, stale: [{ topic: 'a', partition: 2, sinceMs: 0, isAbsent: true, reason: 'Why.' }] };
+  expect(await flotilla(['backup', 'create'], { cluster })).toMatchObject({ code: 1, out: expect.stringContaining('a/2 is absent. Why.') });
+});
