@@ -1,4 +1,5 @@
 /** Fills the empty logs of restored partitions from their backup. ../partition/seeding.ts says when. */
+
 import { InvariantError, must } from '../../base/assert.ts';
 import { exponentialMs } from '../../base/backoff.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
@@ -13,6 +14,7 @@ import { type LogSeed, stageSeed } from '../../storage/snapshot/seed.ts';
 import type { BrokerStorage } from '../../storage/storage.ts';
 import { idOf, placesOf } from '../backup/format.ts';
 import { logSettingsOf } from '../config/config.ts';
+import { protectedTopic } from '../config/protected-topics.ts';
 import type { ReplicaToOpen } from '../partition/open-partition.ts';
 import { awaitsSeed, type ReplicaSeeder, type Seeding, type SeedingObserver } from '../partition/seeding.ts';
 import type { RecordCodecs } from './connectors.ts';
@@ -22,6 +24,8 @@ import type { Sources } from './sources.ts';
 /** Each seeding holds one block and its partition's state in memory. Large ones have their own turns, so small ones never wait for them. */
 const CONCURRENT_SMALL = 12;
 const CONCURRENT_LARGE = 4;
+/** Groups, transactions and schemas have their own too, because clients of every topic need them. */
+const CONCURRENT_INTERNAL = 4;
 const LARGE_BYTES = 16 << 20;
 const MIN_RETRY_MS = 500;
 const MAX_RETRY_MS = 30_000;
@@ -50,6 +54,7 @@ export class Seeder implements ReplicaSeeder {
   readonly problems = new Map<GroupKey, SeedProblem>();
   readonly #options: SeederOptions;
   readonly #small = new Semaphore(CONCURRENT_SMALL);
+  readonly #internal = new Semaphore(CONCURRENT_INTERNAL);
   readonly #large = new Semaphore(CONCURRENT_LARGE);
 
   constructor(options: SeederOptions) {
@@ -99,7 +104,8 @@ export class Seeder implements ReplicaSeeder {
       const opened = await sources.open(source, signal);
       const entry = opened.backup.entries.get(idOf({ topicId: source.topicId, partition }));
       const bytes = entry === undefined ? 0 : placesOf(entry).reduce((sum, { length }) => sum + length, 0);
-      return await (bytes < LARGE_BYTES ? this.#small : this.#large).run(signal, async () => {
+      const bySize = bytes < LARGE_BYTES ? this.#small : this.#large;
+      return await (protectedTopic(source.name) === undefined ? bySize : this.#internal).run(signal, async () => {
         const seed = await readSeed({ ...opened, compression, crc32c, signal }, source, partition);
         const batches = this.#whileRoom(seed.batches);
         const { lastTerm } = await stageSeed(storage.stagingOf(replica.group), logSettingsOf(replica.config), { ...seed, batches });

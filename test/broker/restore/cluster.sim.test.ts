@@ -3,7 +3,7 @@ import { WORKERS_GROUP } from '../../../src/base/internal-topics.ts';
 import { loadCron } from '../../../src/broker/schedules/calendar.ts';
 import { Client } from '../../../src/client/client.ts';
 import { CONFIGS_TOPIC } from '../../../src/contracts/connect-state.ts';
-import { SEED } from '../../seeds.ts';
+import { seeds } from '../../seeds.ts';
 import { ALICE, CLOSED, ClosedCluster } from '../access/closed-cluster.ts';
 import { textOf } from '../sim-world.ts';
 import { FROM, RestoreWorld, values } from './world.ts';
@@ -107,7 +107,7 @@ describe('the backup of a busy cluster', () => {
     expect(await third.read('table')).toEqual(values(40, 46, 3));
   });
 
-  it.each([SEED, SEED + 1])('gives all replicas the same log despite power cuts and a failing store, seed %i', async (seed) => {
+  it.each(seeds([1], 1))('gives all replicas the same log despite power cuts and a failing store, seed %i', async (seed) => {
     await using world = await old.another({ brokers: 3, seed });
     const { cluster } = world.sim;
     const heal = world.store.inject({ kind: 'down', share: 0.2 });

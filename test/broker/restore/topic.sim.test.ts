@@ -91,3 +91,25 @@ it('says what to do if the name is in use, was used twice, or is in no backup', 
   await world.configure({ 'flotilla.backup.interval.ms': '0' });
   await sim.refused(admin.restoreTopic('orders'), 'RESOURCE_NOT_FOUND', /Backups are off/);
 });
+
+it('opens and deletes other topics while the store hangs, and keeps the backup that a restore waits for', async () => {
+  await using world = await RestoreWorld.start({ settings: SHORT_DELAY });
+  const { admin, sim, store } = world;
+  for (const name of ['wide', 'unwanted']) await world.settle(admin.createTopic({ name, partitions: 17, replicas: 1 }));
+  await world.send('wide', ['kept']);
+  await world.backUp();
+  await world.configure({ 'flotilla.backup.interval.ms': '0' });
+  for (const name of ['wide', 'unwanted']) await world.settle(admin.deleteTopic(name));
+  await world.settle(admin.restoreTopic('wide', { validateOnly: true }));
+  const heal = store.inject({ kind: 'hang', requests: ['get'], keys: /packs/ });
+  for (const name of ['wide', 'unwanted'])
+    await sim.refused(admin.restoreTopic(name, { timeoutMs: 1_000 }), 'REQUEST_TIMED_OUT', /waits for 17 of 17 partitions/);
+  await world.settle(admin.createTopic({ name: 'other', replicas: 1 }, { timeoutMs: 2_000 }));
+  await world.settle(admin.deleteTopic('unwanted'));
+  await world.run(20_000);
+  expect(sim.cluster.machine(1).broker?.readiness.ready).toBe(true);
+  heal();
+  await world.settle(admin.restoreTopic('wide'));
+  expect(await world.read('wide')).toEqual(['kept']);
+  await world.until(() => store.keys(/backups/).length === 0);
+});
