@@ -350,6 +350,8 @@ describe('the house is in order', () => {
       'base/environment.ts',
       'broker/access/authorization/audit.ts',
       'broker/access/logins/logins.ts',
+      // The times of backups, and the age at which a pack is written again. Deletions use the trusted clock.
+      ...['backups', 'cut', 'pack-audit', 'series'].map((name) => `broker/backup/${name}.ts`),
       ...broker,
       ...client,
       ...delays,

@@ -5,7 +5,6 @@ import type { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { BackupPeers } from '../../gen/flotilla/v1/backup_pb.ts';
 import type { MetadataView } from '../../metadata/image.ts';
-import type { CallLimits } from '../operations/call.ts';
 import type { RemoteStorage } from '../remote/remote-storage.ts';
 
 type Methods = typeof BackupPeers.method;
@@ -15,7 +14,7 @@ export type CallPeer = <M extends Methods[keyof Methods]>(
   broker: BrokerId,
   method: M,
   request: MessageInitShape<M['input']>,
-  limits: CallLimits,
+  limits: { readonly signal: AbortSignal; readonly timeoutMs: number },
 ) => Promise<MessageShape<M['output']>>;
 
 export interface BackupContext extends Pick<RemoteStorage, 'clusterId' | 'buckets' | 'config'> {

@@ -4,7 +4,6 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { BackupPeers, type CapturedPartition, type ReleaseCutResponse } from '../../gen/flotilla/v1/backup_pb.ts';
 import { type MetadataImage, namedReplicas, type PartitionImage } from '../../metadata/image.ts';
-import type { CallLimits } from '../operations/call.ts';
 import { newBackupId, packKey } from '../remote/keys.ts';
 import { Stage } from './capture.ts';
 import type { BackupContext } from './context.ts';
@@ -187,7 +186,7 @@ export class Cut {
     return work(AbortSignal.any([signal, gone.signal])).finally(unsubscribe);
   }
 
-  #limits(timeoutMs: number): CallLimits {
+  #limits(timeoutMs: number) {
     return { signal: this.#context.signal, timeoutMs };
   }
 }

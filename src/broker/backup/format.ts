@@ -3,7 +3,7 @@
  * and many backups may refer to it. The types are those of src/rsm/codec.ts:
  *
  *   the root:   one block with u8 version 1, varint timeMs, varint featureLevel, varint topics, varint partitions, the names of all packs
- *               that the backup needs, the places of the metadata's checkpoint, the places of a table, the entries that replace the table's,
+ *               that the backup needs, the places of the metadata's checkpoint, the places of a table, entries that replace the table's,
  *               varint stale partitions, for each: uuid topicId, varint partition, varint sinceMs, string reason
  *   a table:    the names of its packs, and entries. Those of topics that the metadata lacks do not count.
  *   names:      varint count, and a string for each
