@@ -6,6 +6,7 @@ import { DeletionHorizon } from '../remote/horizon.ts';
 import { RemoteReader } from '../remote/reader.ts';
 import type { RemoteStorage } from '../remote/remote-storage.ts';
 import { StoreProbe } from '../tiers/probe.ts';
+import { lostObjectsRecheck } from '../tiers/recheck.ts';
 import { Tiers } from '../tiers/tiers.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import type { AssemblyContext } from './context.ts';
@@ -49,6 +50,7 @@ export function assembleTiers(assemblyContext: AssemblyContext, broker: BrokerCo
       await deleted?.(offset);
     },
   });
+  parts.add('lost objects', lostObjectsRecheck(partitions, environment));
   broker.storeProbe = probe;
   broker.tiers = parts.add('tiers', tiers);
 }

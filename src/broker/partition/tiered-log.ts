@@ -45,6 +45,15 @@ export class TieredLog {
     return this.#damage;
   }
 
+  get hasDamage(): boolean {
+    return this.#damage !== undefined && this.#damage.from(0).length > 0;
+  }
+
+  /** See RemoteReader.recheck. */
+  recheck(): Promise<void> {
+    return this.#usableReader.recheck(this.#remote);
+  }
+
   /** Whether some records are only in the bucket. */
   get isPartlyRemote(): boolean {
     return this.isRemote(this.#replica.log.logStartOffset);
@@ -68,12 +77,12 @@ export class TieredLog {
     return log.remote !== undefined && offset < log.localStartOffset && offset >= log.logStartOffset;
   }
 
-  /** Returns undefined if a read at the offset would not wait for the bucket. Otherwise it starts the download, and says when to ask again. */
+  /** Starts the download for a read at the offset, and says when to ask again. Returns undefined if the read would not wait. */
   prepare(offset: number): Promise<void> | undefined {
     return this.isRemote(offset) ? this.#reader?.prepare(this.#remote, offset) : undefined;
   }
 
-  /** See PartitionLog.read. All records in the bucket are stable, so `untilOffset` limits only local reads. Errors: RemoteStorageError too. */
+  /** See PartitionLog.read. `untilOffset` limits only local reads, since the bucket's records are stable. Errors: those of Bucket too. */
   read(fromOffset: number, untilOffset: number, maxBytes: number): Promise<BatchRun | RemoteRun> {
     const { log } = this.#replica;
     if (this.isRemote(fromOffset)) return this.#readRemote(fromOffset, untilOffset, maxBytes);

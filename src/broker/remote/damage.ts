@@ -1,6 +1,7 @@
 /** The objects of one log that this broker has found missing or damaged. */
 import { forgetOldest } from '../../base/cache.ts';
 import type { RemoteStorageError } from '../../base/object-store.ts';
+import type { BlockReference } from './blocks.ts';
 import { keyOf, type Row } from './manifest.ts';
 
 const MAX_KNOWN = 100;
@@ -11,7 +12,7 @@ export interface LostObject {
   readonly nextOffset: number;
   readonly message: string;
   /** The block with wrong bytes. Undefined if the whole object is affected, which a listing shows. */
-  readonly position: number | undefined;
+  readonly block: BlockReference | undefined;
 }
 
 export class RemoteDamage {
@@ -23,22 +24,21 @@ export class RemoteDamage {
   }
 
   /** Returns whether this is news. */
-  found(row: Row, { reason, message }: RemoteStorageError, position?: number): boolean {
+  found(row: Row, { reason, message }: RemoteStorageError, block?: BlockReference): boolean {
     const [key, { baseOffset, nextOffset }] = [keyOf(row), row];
     const isNew = !this.#lost.has(key);
-    this.#lost.set(key, { key, baseOffset, nextOffset, message, position: reason === 'damaged' ? position : undefined });
+    this.#lost.set(key, { key, baseOffset, nextOffset, message, block: reason === 'damaged' ? block : undefined });
     forgetOldest(this.#lost, MAX_KNOWN);
     return isNew;
   }
 
-  /** Records that a block was read, or without `position` that the object is listed with its size. */
-  intact(row: Row, position?: number): void {
+  /** Records that a block was read, or without `block` that the object is listed with its size. */
+  intact(row: Row, block?: BlockReference): void {
     const known = this.#lost.get(keyOf(row));
-    if (known !== undefined && (known.position ?? position) === position) this.#lost.delete(known.key);
+    if (known !== undefined && (known.block ?? block)?.position === block?.position) this.forget(known);
   }
 
-  /** Forgets the objects from this offset on, because the manifest has given them up. */
-  rewind(offset: number): void {
-    for (const { key } of this.from(offset)) this.#lost.delete(key);
+  forget({ key }: LostObject): void {
+    this.#lost.delete(key);
   }
 }

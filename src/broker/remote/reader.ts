@@ -3,6 +3,7 @@ import { must } from '../../base/assert.ts';
 import { forgetOldest } from '../../base/cache.ts';
 import { countReferences, release, retain } from '../../base/counted-buffers.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
+import { messageOf } from '../../base/errors.ts';
 import { isObjectLost, RemoteStorageError } from '../../base/object-store.ts';
 import { ByteRateLimiter } from '../../base/rate-limiter.ts';
 import type { BatchRun } from '../../storage/types.ts';
@@ -28,6 +29,8 @@ const AHEAD_SHARE = 0.75;
 /** A scan that pauses for this long counts as ended. */
 const SCAN_IDLE_MS = 3_000;
 const MAX_SCANS = 10_000;
+/** How long a failure is shown if nobody tries again. */
+const FAILURE_MS = 60_000;
 
 export interface RemoteReaderOptions {
   readonly buckets: Buckets;
@@ -67,6 +70,7 @@ export class RemoteReader {
   /** The readers that have finished a block, by the place where they will go on. The least recent comes first. */
   readonly #scans = new Map<string, { readonly bytes: number; readonly atMs: number }>();
   readonly #stop = new AbortController();
+  #failure: { readonly origin: string; readonly message: string; readonly atMs: number } | undefined;
 
   constructor(options: RemoteReaderOptions) {
     const { environment, config } = options;
@@ -80,6 +84,12 @@ export class RemoteReader {
 
   get cachedBytes(): number {
     return this.#blocks.bytes;
+  }
+
+  /** Why the last download from a store failed, if that was recent. A lost object is its log's damage instead. */
+  get problem(): string | undefined {
+    const failure = this.#failure;
+    return failure && this.#options.environment.monotonicMs() - failure.atMs < FAILURE_MS ? failure.message : undefined;
   }
 
   /** Returns undefined if a {@link read} would now end without a wait. Otherwise the promise says when to ask again. */
@@ -121,6 +131,17 @@ export class RemoteReader {
       if (block !== undefined) return baseOffsetOf({ row, index, block });
     }
     return undefined;
+  }
+
+  /** Forgets the lost objects that are back, or that the manifest has given up. It rejects at the first that is still lost. */
+  async recheck(log: RemoteLog): Promise<void> {
+    for (const lost of log.damage.from(0)) {
+      const holdsIt = ({ nextOffset }: Row) => nextOffset > lost.baseOffset;
+      let row = log.rows.find(holdsIt);
+      while (row?.level && keyOf(row) !== lost.key) row = (await awaited(this.#pages, this.#page(log, row))).find(holdsIt);
+      if (row !== undefined && keyOf(row) === lost.key) await this.#download(log, row, lost.block ?? row.lastBlock);
+      else log.damage.forget(lost);
+    }
   }
 
   stop(): void {
@@ -210,11 +231,13 @@ export class RemoteReader {
     this.#rate.take(block.length, environment.monotonicMs());
     try {
       const body = await buckets.at(row.folder.origin).read(keyOf(row), block, signal);
-      damage.intact(row, block.position);
+      damage.intact(row, block);
+      if (this.#failure?.origin === row.folder.origin) this.#failure = undefined;
       return body;
     } catch (error) {
-      if (isObjectLost(error) && damage.found(row, error, block.position))
+      if (isObjectLost(error) && damage.found(row, error, block))
         log.error('remote.object-lost', { key: keyOf(row), error: error.message });
+      if (!isObjectLost(error)) this.#failure = { origin: row.folder.origin, message: messageOf(error), atMs: environment.monotonicMs() };
       throw error;
     }
   }

@@ -45,7 +45,7 @@ export async function rewindToLost(led: LedLog, lost: readonly Row[]): Promise<b
   const first = lost.find(({ baseOffset }) => Math.max(baseOffset, log.logStartOffset) >= log.localStartOffset);
   if (first === undefined) return false;
   await rewind(led, await rowsBefore(led.manifest.rows, first.baseOffset, led.readPage));
-  tiered.damage.rewind(first.baseOffset);
+  for (const object of tiered.damage.from(first.baseOffset)) tiered.damage.forget(object);
   led.context.log.warn('remote.rewound', { topic, partition, to: first.baseOffset });
   return true;
 }

@@ -8,7 +8,7 @@ import { isObjectLost, type RemoteStorageError } from '../../base/object-store.t
 import { EntryKind } from '../../raft/core/entry.ts';
 import { encodeRemoteTier } from '../../storage/log/remote-tier.ts';
 import type { Partition } from '../partition/partition.ts';
-import type { ObjectWriter } from '../remote/blocks.ts';
+import type { BlockReference, ObjectWriter } from '../remote/blocks.ts';
 import { type LogObject, logObjectName, partitionFolder } from '../remote/keys.ts';
 import { decodeManifest, decodePage, encodeManifest, encodePage, type Folder, keyOf, type Manifest, type Row } from '../remote/manifest.ts';
 import type { RemoteStorage } from '../remote/remote-storage.ts';
@@ -92,17 +92,17 @@ export class LedLog {
     const { buckets, signal } = this.context;
     try {
       const body = await buckets.at(row.folder.origin).read(keyOf(row), row.lastBlock, signal);
-      this.partition.tiered.damage.intact(row, row.lastBlock.position);
+      this.partition.tiered.damage.intact(row, row.lastBlock);
       return body;
     } catch (error) {
       if (!isObjectLost(error)) throw error;
-      this.reportLost(row, error, row.lastBlock.position);
+      this.reportLost(row, error, row.lastBlock);
       return undefined;
     }
   }
 
-  reportLost(row: Row, error: RemoteStorageError, position?: number): void {
-    if (this.partition.tiered.damage.found(row, error, position))
+  reportLost(row: Row, error: RemoteStorageError, block?: BlockReference): void {
+    if (this.partition.tiered.damage.found(row, error, block))
       this.context.log.error('remote.object-lost', { key: keyOf(row), error: error.message });
   }
 

@@ -5,6 +5,7 @@ import { Fetches } from '../../../src/broker/operations/fetch/fetch.ts';
 import { nextBatch } from '../../../src/broker/operations/health/survey.ts';
 import { endOfEpoch } from '../../../src/broker/partition/leader-epochs.ts';
 import { MAX_TIMESTAMP } from '../../../src/broker/partition/partition.ts';
+import { RECHECK_MS } from '../../../src/broker/tiers/recheck.ts';
 import { FetchRequestSchema } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { textOf } from '../sim-world.ts';
 import { TIERED, TieredWorld, values } from './tiered-world.ts';
@@ -143,10 +144,27 @@ it('never get damaged bytes, and the broker names the object until it is put bac
   store.corrupt(key, 100);
   await world.refused(leader.read(0, 1, 'read_uncommitted'), 'STORAGE_ERROR', /is damaged/);
   // An audit's listing finds nothing wrong with it.
-  await tiers.run(5_000);
+  await tiers.run(RECHECK_MS + 1_000);
+  expect(await tiers.findings()).toEqual(['objects-lost']);
   expect(leader.tiered.damage.from(0)).toMatchObject([{ key, baseOffset: 0 }]);
   expect(leader.replica.describe().damage).toBeUndefined();
   store.corrupt(key, 100);
-  expect(await world.readAll(topic, 20)).toEqual(values(0, 20));
+  await tiers.run(RECHECK_MS + 1_000);
   expect(leader.tiered.damage.from(0)).toEqual([]);
+  expect(await world.readAll(topic, 20)).toEqual(values(0, 20));
+});
+
+it('show in health while only their reads fail', async () => {
+  await using tiers = await TieredWorld.start(TIERED, { settings: { 'flotilla.remote.audit.interval.ms': 0 } });
+  const { world, store } = tiers;
+  await tiers.fill(5);
+  await tiers.offloaded();
+  const leader = await tiers.partition();
+  store.inject({ kind: 'refused', keys: /segment$/ });
+  await world.refused(leader.read(0, 1, 'read_uncommitted'), 'STORAGE_ERROR', /refused/);
+  expect(await tiers.findings()).toEqual(['store-unusable']);
+  store.heal();
+  await tiers.run(1_500);
+  await world.settle(leader.read(0, 1, 'read_uncommitted'));
+  expect(await tiers.findings()).toEqual([]);
 });

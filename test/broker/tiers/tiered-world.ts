@@ -89,6 +89,12 @@ export class TieredWorld implements AsyncDisposable {
     await this.world.settle(this.world.client.admin.alterTopicConfigs(this.topic.name, { set }));
   }
 
+  /** The kinds of health's findings, without its notices. */
+  async findings(): Promise<string[]> {
+    const { findings } = await this.world.settle(this.world.client.admin.clusterHealth());
+    return findings.filter(({ severity }) => severity !== 'notice').map(({ kind }) => kind);
+  }
+
   run(ms: number): Promise<void> {
     return this.world.cluster.time.run(ms);
   }

@@ -15,9 +15,12 @@ it('uploads full objects at once, the rest when it is old, and then makes no mor
   expect([leader.log.remote?.endOffset, broker.tiers?.statusOf(leader)?.pendingBytes]).toEqual([8, 540]);
   await tiers.run(3_000);
   expect([leader.log.remote?.endOffset, leader.log.localStartOffset, leader.tiered.remoteBytes]).toEqual([10, 0, 2_700]);
-  const before = [{ ...tiers.store.requests }, leader.log.lastIndex];
+  const { lastIndex } = leader.log;
+  const requested: string[] = [];
+  tiers.store.onEffect = ({ key }) => requested.push(key);
   await tiers.run(5_000);
-  expect([tiers.store.requests, leader.log.lastIndex]).toEqual(before);
+  // The controller still looks for backups to expire.
+  expect([requested.filter((key) => !/\/(backups|packs)\/$/.test(key)), leader.log.lastIndex]).toEqual([[], lastIndex]);
 });
 
 it('holds uploads back by the copy lag, and keeps local.retention.bytes on the disks', async () => {

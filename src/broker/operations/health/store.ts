@@ -52,7 +52,8 @@ function* needsOfStore({ nodeId, remote }: BrokerConfig, partitions: readonly Pa
 function* storeProblems(broker: BrokerContext, partitions: readonly Partition[]): Generator<Problem> {
   const { config, storeProbe, tiers } = broker;
   const self = `broker ${config.nodeId}`;
-  if (storeProbe?.problem !== undefined) yield ['store-unusable', () => `${self}: ${storeProbe.problem}`];
+  const problem = storeProbe?.problem ?? broker.remote?.reader.problem;
+  if (problem !== undefined) yield ['store-unusable', () => `${self}: ${problem}`];
   if (config.remote.backupIntervalMs > 0 && isSecured(config) && !config.store.isEncrypted) yield ['backup-unencrypted', () => self];
   const causes = new Set<string>();
   for (const partition of partitions) {
