@@ -29,6 +29,7 @@ for (let seed = Number(from); passed < Number(seeds) && performance.now() < unti
         seed,
         safetyMs: SAFETY_MS,
         untilItCounts: false,
+        tiers: false,
         ...(world === 'transactions' ? OF_TRANSACTIONS : { transactions: false }),
       });
     passed++;

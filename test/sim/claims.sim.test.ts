@@ -8,7 +8,7 @@ function failureOf(options: Parameters<typeof simulate>[0]): string {
   return execFileSync(process.execPath, [join(import.meta.dirname, 'without-claim.ts'), JSON.stringify(options)], { encoding: 'utf8' });
 }
 
-const short = { brokers: 3, untilItCounts: false, transactions: false };
+const short = { brokers: 3, untilItCounts: false, transactions: false, tiers: false };
 
 test('a process that takes part beside its original is found out', () => {
   expect(failureOf({ seed: 1, safetyMs: 5_000, faults: ['clone'], ...short })).toMatch(

@@ -5,7 +5,7 @@ test('compacted topics keep every promise in stormy worlds, and are compacted in
   let compacted = 0;
   let walks = 0;
   for (const seed of [6, 9]) {
-    const result = await simulate({ seed, safetyMs: 8_000, untilItCounts: false });
+    const result = await simulate({ seed, safetyMs: 8_000, untilItCounts: false, tiers: false });
     expect(result.world.workload.compaction).toBeDefined();
     compacted += result.compacted;
     walks += result.walks;

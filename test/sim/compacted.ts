@@ -1,4 +1,5 @@
 /** Tracks the records of compacted topics, and which of them may have been removed. */
+import { must } from '../../src/base/assert.ts';
 import type { SeededRandom } from '../../src/testing/world/random.ts';
 
 /** After this many records, an active key is replaced by a new one. Retired keys show what compaction did to them. */
@@ -40,6 +41,10 @@ export class KeyedRecords {
   sent(id: string, partition: number, key: string, tombstone: boolean): void {
     this.#sent.set(id, { partition, key, tombstone, offset: undefined });
     if (tombstone) this.#goesAstray(`${partition}/${key}`, 1);
+  }
+
+  sentAs(id: string): Readonly<Sent> {
+    return must(this.#sent.get(id), 'the record was sent', id);
   }
 
   /** Notes that the record was acknowledged with this offset, or read at it. */

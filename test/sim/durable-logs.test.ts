@@ -18,9 +18,9 @@ test('disks that say that they have synced, and have not, are found out', async 
   vi.spyOn(Inode.prototype, 'synced').mockImplementation(function (this: Inode, changes, failed, durable) {
     synced.call(this, changes, failed || ++syncs > 150, durable);
   });
-  await expect(simulate({ seed: 1, safetyMs: 2_000, faults: ['reset'], untilItCounts: false, transactions: false })).rejects.toThrow(
-    /committed with durable copies on|which is not durable|durable is/,
-  );
+  await expect(
+    simulate({ seed: 1, safetyMs: 2_000, faults: ['reset'], untilItCounts: false, transactions: false, tiers: false }),
+  ).rejects.toThrow(/committed with durable copies on|which is not durable|durable is/);
 });
 
 /** Seed 556: a replica acknowledged an entry, then lost its disk, and then the entry committed. */

@@ -18,7 +18,7 @@ test('the invariant waits for slow partitions, and names those that never get on
 // These seeds draw pauses that outlast an election.
 test.each([4, ...variants(8, 10)])('a producer gets on with many partitions whose leaders move and then freeze: seed %i', async (seed) => {
   const workload = { ...LIGHT_WORKLOAD, partitions: 16, replicas: 3, sweeps: true, sendEveryMs: 20, maxInFlight: 5 };
-  const world = { brokers: 3, faults: ['pauseTwice'], transactions: false, secure: false, workload };
+  const world = { brokers: 3, faults: ['pauseTwice'], transactions: false, tiers: false, secure: false, workload };
   const { effects } = await simulate({ seed, ...world, safetyMs: 10_000, untilItCounts: false });
   expect(effects['pauseTwice']).toBeGreaterThan(0);
 });

@@ -20,6 +20,8 @@ import { describePermanentFaults } from './permanent-faults.ts';
 import { checkLeaks } from './resource-leaks.ts';
 import { untilScrubbed } from './scrubbing.ts';
 import { grantPermissions } from './security.ts';
+import { BucketObserver, type Offsets } from './tiers/observer.ts';
+import { checkRestore } from './tiers/restore.ts';
 import { traceOf } from './trace.ts';
 import { TransactionLoad } from './transactions/load.ts';
 import { Workload } from './workload.ts';
@@ -59,6 +61,8 @@ export interface SimulationResult {
   readonly effects: Readonly<Record<string, number>>;
   /** Counts of transaction events. Empty if the world has no transactions. */
   readonly transactions: Readonly<Record<string, number>>;
+  /** Counts of what happened in the bucket. Empty if the world has none. */
+  readonly bucket: Readonly<Record<string, number>>;
   readonly effective: number;
   readonly inflicted: number;
   readonly world: World;
@@ -99,6 +103,7 @@ class Simulation {
   readonly #world: World;
   readonly #workload: Workload;
   readonly #transactions: TransactionLoad | undefined;
+  readonly #bucket: BucketObserver | undefined;
   readonly #nemesis: Nemesis;
   readonly #invariants: Invariants;
   #phase = 'forming';
@@ -144,7 +149,11 @@ class Simulation {
       log: say,
       failed: (message) => this.#invariants.fail(new Violation(message)),
     });
-    this.#invariants = new Invariants(cluster, (machine) => transactions?.watch.look(machine));
+    this.#bucket = world.tiers && new BucketObserver({ cluster, shape: world.tiers, ends: () => this.#ends(), failed });
+    this.#invariants = new Invariants(cluster, (machine) => {
+      transactions?.watch.look(machine);
+      this.#bucket?.look(machine);
+    });
   }
 
   async run(): Promise<SimulationResult> {
@@ -152,10 +161,12 @@ class Simulation {
       await this.#form();
       await this.#safety();
       await this.#liveness();
+      await this.#catchUp();
       await this.#readEverything();
       this.#enter('balancing the books');
       const opened = [...this.#workload.opened, ...(this.#transactions?.scene.opened ?? [])];
       await checkLeaks(this.cluster, { opened, stopReading: () => this.#workload.stopReading() });
+      await this.#restore();
     } catch (error) {
       const message = error instanceof Error ? error.message : String(error);
       const { nowMs } = this.cluster.time;
@@ -186,10 +197,12 @@ class Simulation {
     const { untilItCounts = true } = this.#options;
     const end = time.nowMs + safetyMs;
     const last = time.nowMs + safetyMs * MAX_SAFETY_FACTOR;
+    const disasterMs = time.nowMs + safetyMs * (this.#world.tiers?.disasterAt ?? 0);
     let compareAt = this.#workload.compacted === undefined ? Number.POSITIVE_INFINITY : time.nowMs + COMPARE_EVERY_MS;
     while (time.nowMs < end || (untilItCounts && time.nowMs < last && !this.#hasSeenEnough())) {
       await time.run(CHECK_EVERY_MS);
       this.#check();
+      if (time.nowMs >= disasterMs) this.#bucket?.keepRemains();
       if (time.nowMs < compareAt) continue;
       await this.#settle(this.#workload.compareCompacted(), HEALED_MS);
       compareAt = time.nowMs + COMPARE_EVERY_MS;
@@ -201,6 +214,8 @@ class Simulation {
     const { effects, losses, mayLose } = this.#nemesis;
     // Their small segments would otherwise come faster than a scrubber reads them.
     this.#transactions?.stop();
+    // Neither new replicas nor producers may need the bucket.
+    this.#bucket?.store.inject({ kind: this.cluster.random.pick(['down', 'hang']) });
     if (losses > 0 || mayLose || this.#rots) await this.#replaceLost();
     else if (this.#hasMoved) await this.#replaceLost('finding each other after a move');
     if (this.#rots) {
@@ -213,6 +228,7 @@ class Simulation {
     await this.#settle(this.#workload.probe(MAJORITY_MS), MAJORITY_MS);
     await this.#transact(`a transaction, ${this.#phase}`, (load) => load.probe());
     this.#enter('healed');
+    this.#bucket?.store.heal();
     this.#nemesis.heal();
     await this.#settle(this.#workload.stopSending(), HEALED_MS);
     await this.#transact('stopping transactions', (load) => load.stopped());
@@ -220,6 +236,37 @@ class Simulation {
     this.#enter('using what was created');
     await this.#settle(this.#workload.useCreated(), HEALED_MS);
     if (effects.has('service')) await this.#returnToService();
+  }
+
+  async #catchUp(): Promise<void> {
+    const bucket = this.#bucket;
+    if (bucket === undefined) return;
+    this.#enter('uploads catch up');
+    const { time } = this.cluster;
+    for (const sinceMs = time.nowMs; bucket.lacking(sinceMs) !== undefined; this.#check()) {
+      if (time.nowMs >= sinceMs + HEALED_MS) throw new Violation(`the bucket still lacks ${bucket.lacking(sinceMs)}`);
+      await time.run(CHECK_EVERY_MS);
+    }
+    if (bucket.remains !== undefined) bucket.count('copies made amid faults');
+    bucket.keepRemains();
+  }
+
+  async #restore(): Promise<void> {
+    const bucket = this.#bucket;
+    if (bucket?.remains === undefined) return;
+    this.#invariants.check();
+    this.#enter('restoring a new cluster from the bucket');
+    const loads = { workload: this.#workload, transactions: this.#transactions };
+    await checkRestore({ world: this.#world, old: this.cluster, bucket, log: this.#options.log, ...loads }, bucket.remains);
+    this.#invariants.check();
+  }
+
+  /** Where each partition is known to end. */
+  #ends(): Offsets {
+    const ends = new Map(this.#transactions?.scene.logs.map(({ name, endOffset }) => [name, endOffset]));
+    for (const { topic, partition, number } of this.#workload.places())
+      ends.set(`${topic}-${partition}`, this.#workload.ends.get(number) ?? 0);
+    return ends;
   }
 
   async #returnToService(): Promise<void> {
@@ -352,6 +399,7 @@ class Simulation {
   #check(): void {
     this.#nemesis.look();
     this.#transactions?.check(this.#nemesis.isCalm);
+    this.#bucket?.sample();
     this.#invariants.check();
     this.#checked = checkRemoved(this.cluster, this.#checked);
     const [failure] = this.#workload.failures;
@@ -399,6 +447,7 @@ class Simulation {
       walks: this.#workload.compacted?.readers.walks ?? 0,
       effects: Object.fromEntries(effects),
       transactions: Object.fromEntries(this.#transactions?.scene.counts ?? []),
+      bucket: Object.fromEntries(this.#bucket?.counts ?? []),
       effective,
       inflicted,
       world: this.#world,

@@ -14,6 +14,8 @@ export interface SeedReport {
   readonly effects: Readonly<Record<string, number>>;
   /** Counts of transaction events. */
   readonly transactions?: Readonly<Record<string, number>>;
+  /** Counts of what happened in the bucket. */
+  readonly bucket?: Readonly<Record<string, number>>;
   /** The CPU time that the worker used, including its startup. */
   readonly cpuMs?: number;
 }
@@ -60,6 +62,7 @@ async function runOnce({ kind, seed, overrides, steps }: SeedOrder): Promise<{ h
     compacted,
     events,
     messages,
+    ...(result.world.tiers?.isTiered && { 'blocks from the bucket': result.bucket['blocks read'] ?? 0 }),
   };
-  return { hash, report: { seed, failure: undefined, counts, figures, effects, transactions: result.transactions } };
+  return { hash, report: { seed, failure: undefined, counts, figures, effects, transactions: result.transactions, bucket: result.bucket } };
 }

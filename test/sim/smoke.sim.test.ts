@@ -12,7 +12,7 @@ describe('the production broker and SDK in simulation', () => {
       let elections = 0;
       let effective = 0;
       for (const seed of [2, 3, 6]) {
-        const result = await simulate({ seed, safetyMs: 4_000, untilItCounts: false });
+        const result = await simulate({ seed, safetyMs: 4_000, untilItCounts: false, tiers: false });
         operations += result.operations;
         elections += result.elections;
         effective += result.effective;
@@ -25,7 +25,7 @@ describe('the production broker and SDK in simulation', () => {
   }
 
   test('keep them with logins, a secret between brokers and ACLs', async () => {
-    const { operations } = await simulate({ seed: 7, secure: true, safetyMs: 3_000, untilItCounts: false });
+    const { operations } = await simulate({ seed: 7, secure: true, tiers: false, safetyMs: 3_000, untilItCounts: false });
     expect(operations).toBeGreaterThan(0);
   });
 

@@ -12,6 +12,8 @@ export interface SummaryData {
   readonly effects: Readonly<Record<string, number>>;
   /** Counts of transaction events. */
   readonly transactions?: Readonly<Record<string, number>>;
+  /** Counts of what happened in the bucket. */
+  readonly bucket?: Readonly<Record<string, number>>;
 }
 
 export const EMPTY: SummaryData = { seeds: 0, counted: 0, failed: [], figures: {}, effects: {} };
@@ -24,6 +26,7 @@ export function summaryOf(report: SeedReport): SummaryData {
     figures: Object.fromEntries(Object.entries(report.figures).map(([name, value]) => [name, { [rounded(value)]: 1 }])),
     effects: report.effects,
     transactions: report.transactions ?? {},
+    bucket: report.bucket ?? {},
   };
 }
 
@@ -37,6 +40,7 @@ export function add(a: SummaryData, b: SummaryData): SummaryData {
     figures,
     effects: sum(a.effects, b.effects),
     transactions: sum(a.transactions ?? {}, b.transactions ?? {}),
+    bucket: sum(a.bucket ?? {}, b.bucket ?? {}),
   };
 }
 
@@ -55,7 +59,7 @@ export function percentile(distribution: Distribution, part: number): number {
 }
 
 /** Formats the summary for printing. */
-export function table({ seeds, counted, failed, figures, effects, transactions = {} }: SummaryData): string {
+export function table({ seeds, counted, failed, figures, effects, transactions = {}, bucket = {} }: SummaryData): string {
   const lines = [
     `${seeds} seeds, ${counted} count, ${failed.length} failed${failed.length === 0 ? '' : `: ${failed.slice(0, 20).join(', ')}`}`,
   ];
@@ -64,7 +68,7 @@ export function table({ seeds, counted, failed, figures, effects, transactions =
     const cells = [0.1, 0.5, 0.9].map((part) => percentile(distribution, part).toString().padStart(10));
     lines.push(`${name.padEnd(24)}${cells.join('')}`);
   }
-  for (const [title, counted] of Object.entries({ 'took effect': effects, transactions })) {
+  for (const [title, counted] of Object.entries({ 'took effect': effects, transactions, bucket })) {
     const counts = Object.entries(counted).sort(([a], [b]) => (a < b ? -1 : 1));
     if (counts.length > 0) lines.push(`${title}: ${counts.map(([name, count]) => `${name} ${count}`).join(', ')}`);
   }

@@ -13,6 +13,8 @@ export interface WorkloadShape {
   readonly sendEveryMs: number;
   /** Whether a producer's burst goes to every partition twice, so that records queue behind others in flight on all of them at once. */
   readonly sweeps?: boolean | undefined;
+  /** Whether consumers often start over, so that they read old records during the faults. */
+  readonly rereads?: boolean | undefined;
   /** The maximum size that a value is padded to. */
   readonly valueBytes: number;
   readonly deliveryTimeoutMs: number;

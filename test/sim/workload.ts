@@ -55,7 +55,7 @@ export class Workload {
   readonly #work: Promise<unknown>[] = [];
   readonly #reading: Promise<void>[] = [];
   /** The known end offset of each partition. */
-  readonly #ends = new Map<number, number>();
+  readonly ends = new Map<number, number>();
   /** The known start offset of each partition. */
   readonly starts = new Map<number, number>();
   /** Set if the topics are compacted. */
@@ -110,7 +110,7 @@ export class Workload {
         cluster,
         random: random.fork(),
         signal: this.#stop.signal,
-        places: this.#places(),
+        places: this.places(),
         open: () => this.#open(),
         idOf,
         failed: (error) => this.#fail(error),
@@ -203,16 +203,16 @@ export class Workload {
   /** Checks that existing topics accept records, deleted topics are gone, and every reader gets on with every partition. */
   async useCreated(): Promise<void> {
     const readers = [...this.#following].map(([host, consumer]) => this.#demandReading(host, consumer));
-    const groups = [this.#groups?.finish(), this.#subscriptions?.finish(({ number }) => this.#ends.get(number) ?? 0)];
+    const groups = [this.#groups?.finish(), this.#subscriptions?.finish(({ number }) => this.ends.get(number) ?? 0)];
     await Promise.all([this.#administration.finish(), ...readers, ...groups, this.#kafka?.finish()]);
   }
 
   /** A consumer with little credit may be minutes behind. It is enough that it advances and hears of the producers' last records. */
   #demandReading({ environment }: Host, consumer: Consumer): Promise<void> {
     const seen = new Map<TopicPartition, number>();
-    return demandProgress(environment, `the consumer of ${environment.name}`, this.#places(), (place) => {
+    return demandProgress(environment, `the consumer of ${environment.name}`, this.places(), (place) => {
       const { topic, partition, number } = place;
-      const end = this.#ends.get(number) ?? 0;
+      const end = this.ends.get(number) ?? 0;
       if (!hasStarted(consumer, place)) return false;
       const position = consumer.position(topic, partition) ?? -1;
       if (!seen.has(place)) seen.set(place, position);
@@ -347,7 +347,7 @@ export class Workload {
       }
       await sleep(environment, this.#random.between(0, 2 * sendEveryMs * burst));
     }
-    await demandProgress(environment, `producer ${producer}`, this.#places(), ({ number }) => this.#send(handle, producer, number, false));
+    await demandProgress(environment, `producer ${producer}`, this.places(), ({ number }) => this.#send(handle, producer, number, false));
     await Promise.all(sends);
     await client.close();
   }
@@ -398,7 +398,7 @@ export class Workload {
   /** Runs readers that keep switching replicas. */
   async #walk(deleteRetentionMs: number): Promise<void> {
     const { environment, client } = await this.#open();
-    await this.compacted?.readers.walk(environment, this.#places(), deleteRetentionMs, this.#stop.signal);
+    await this.compacted?.readers.walk(environment, this.places(), deleteRetentionMs, this.#stop.signal);
     await client.close();
   }
 
@@ -407,10 +407,10 @@ export class Workload {
     const { compaction } = this.shape;
     if (this.compacted === undefined || compaction === undefined) return;
     const { environment } = this.#cluster.client('comparer');
-    await this.compacted.readers.compare(environment, this.#places(), compaction.deleteRetentionMs);
+    await this.compacted.readers.compare(environment, this.places(), compaction.deleteRetentionMs);
   }
 
-  #places(): readonly TopicPartition[] {
+  places(): readonly TopicPartition[] {
     const { topics, partitions } = this.shape;
     return Array.from({ length: topics * partitions }, (_, number) => ({
       topic: nameOf(Math.floor(number / partitions)),
@@ -432,7 +432,7 @@ export class Workload {
     while (!this.#stop.signal.aborted) {
       await sleep(environment, this.#random.between(0, 200));
       const place = this.#random.pick(places);
-      const floor = this.#ends.get(place) ?? 0;
+      const floor = this.ends.get(place) ?? 0;
       const partition = { topic: nameOf(Math.floor(place / partitions)), partition: place % partitions };
       // A query would wake the group too.
       if (this.#idleTopics.rests(Math.floor(place / partitions))) continue;
@@ -451,7 +451,7 @@ export class Workload {
         timedOut(error);
       }
     }
-    await demandProgress(environment, 'the client that asks for offsets', this.#places(), ({ topic, partition }) =>
+    await demandProgress(environment, 'the client that asks for offsets', this.places(), ({ topic, partition }) =>
       client.admin.listOffsets([{ topic, partition, at: 'end' }], { timeoutMs: 3_000 }).then(() => true, timedOut),
     );
     await client.close();
@@ -462,7 +462,7 @@ export class Workload {
   }
 
   #endIsAtLeast(place: number, offset: number): void {
-    this.#ends.set(place, Math.max(offset, this.#ends.get(place) ?? 0));
+    this.ends.set(place, Math.max(offset, this.ends.get(place) ?? 0));
   }
 
   async #consume(): Promise<void> {
@@ -490,7 +490,7 @@ export class Workload {
         signal,
       });
       this.#following.set(host, consumer);
-      let left = this.#random.chance(0.3) ? this.#random.below(300) : Number.POSITIVE_INFINITY;
+      let left = this.#random.chance(this.shape.rereads ? 0.95 : 0.3) ? this.#random.below(300) : Number.POSITIVE_INFINITY;
       for await (const batch of consumer.batches()) {
         this.#poll(id, batch);
         if (this.#stop.signal.aborted) continue;
@@ -540,7 +540,7 @@ interface Polled {
   readonly headers: readonly { readonly value: Uint8Array | null }[];
 }
 
-function idOf({ value, headers }: Polled): string {
+export function idOf({ value, headers }: Polled): string {
   return text.decode(headers[0]?.value ?? value ?? undefined).split(' ')[0] ?? '';
 }
 

@@ -2,11 +2,14 @@
 
 import type { NetworkShape } from '../../src/testing/world/network-link.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
+import type { Fault } from './faults/fault.ts';
 import { COMMON_FAULTS } from './faults/faults.ts';
 import { pauseTwice } from './faults/freezes.ts';
 import { stepFaults } from './faults/steps.ts';
+import { storeFaults } from './faults/store.ts';
 import { drawPermanentFaults, type PermanentFaults } from './permanent-faults.ts';
 import { drawSecurity } from './security.ts';
+import { drawTierSettings, drawTiers, type TiersShape, tooMuchForBackups } from './tiers/shape.ts';
 import { drawTransactions, type TransactionShape } from './transactions/shape.ts';
 import { drawKafka } from './workload-kafka.ts';
 import { drawCompaction, drawWorkload, type WorkloadShape, widened } from './workload-shape.ts';
@@ -46,6 +49,8 @@ export interface World {
   readonly workload: WorkloadShape;
   /** Undefined if the world has no transactions. */
   readonly transactions: TransactionShape | undefined;
+  /** Undefined if the world has no bucket. */
+  readonly tiers: TiersShape | undefined;
   /** The minimum simulated time under faults. */
   readonly safetyMs: number;
   readonly permanentFaults: PermanentFaults;
@@ -67,6 +72,8 @@ export interface Overrides {
   readonly secure?: boolean | undefined;
   /** If false, the world is the same except that it has no transactions. */
   readonly transactions?: boolean | undefined;
+  /** If false, the world is the same except that it has no bucket. */
+  readonly tiers?: boolean | undefined;
   readonly workload?: Partial<WorkloadShape> | undefined;
 }
 
@@ -104,7 +111,7 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
   const common = drawFaultProfile(ofProfile, swarm, { ...overrides, without: [...(overrides.without ?? []), ...tooMuchFor(workload)] });
   const profile = freezes && overrides.faults === undefined ? withFreezes(common, isWide) : common;
   const aims = transactions !== undefined && overrides.faults === undefined;
-  return {
+  const world: World = {
     seed,
     brokers,
     controllers,
@@ -119,9 +126,10 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
     },
     network: swarm ? drawNetwork(ofNetwork) : { minDelayMs: 0.05, maxDelayMs: 0.5, loss: 0 },
     disk: { latencyMs, disorderly: ofDisk.chance(0.5) },
-    faultProfile: aims ? withStepFaults(profile, ofTransactions) : profile,
+    faultProfile: aims ? withAsMany(profile, stepFaults, ofTransactions) : profile,
     workload,
     transactions,
+    tiers: undefined,
     safetyMs: overrides.safetyMs ?? DEFAULT_SAFETY_MS,
     permanentFaults: drawPermanentFaults(ofPermanentFaults, brokers, Math.min(controllers, workload.replicas)),
     lastPowerCut: ofPermanentFaults.chance(0.3),
@@ -133,8 +141,29 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
       transactions: ofTransactions.uint32(),
     },
   };
+  return withTiers(world, random.fork(), overrides);
 }
 type Part = SeededRandom;
+
+/** Local segments leave the disks whole, so they are small. */
+const TIERED_SEGMENT_BYTES = 4_000;
+
+/** Gives a share of the worlds a bucket. Its faults come on top of the others. */
+function withTiers(world: World, random: SeededRandom, { swarm = true, ...overrides }: Overrides): World {
+  const isDrawn = random.chance(0.4);
+  if (!(overrides.tiers ?? (swarm && isDrawn))) return world;
+  const { settings, workload, faultProfile } = world;
+  const tiers = drawTiers(random);
+  const more = { ...withAsMany(faultProfile, storeFaults, random), everyMs: faultProfile.everyMs / 2 };
+  const without = new Set([...faultProfile.without, ...tooMuchForBackups(tiers)]);
+  return {
+    ...world,
+    tiers,
+    settings: { 'log.retention.check.interval.ms': 500, ...settings, ...drawTierSettings(random, tiers, workload) },
+    workload: keepingUp({ ...workload, segmentBytes: TIERED_SEGMENT_BYTES, rereads: true }, world.disk.latencyMs),
+    faultProfile: { ...(overrides.faults === undefined ? more : faultProfile), without },
+  };
+}
 
 /**
  * With two replicas, it is impossible to tell what a corrupt replica had acknowledged. This also applies if no broker is up to report the
@@ -203,10 +232,10 @@ function withFreezes(profile: FaultProfile, isWide: boolean): FaultProfile {
   return { ...profile, faults: [...profile.faults, ...Array<string>(isWide ? profile.faults.length : 1).fill(pauseTwice.name)] };
 }
 
-/** Makes about half of the occurrences target the steps of transactions. */
-function withStepFaults(profile: FaultProfile, random: SeededRandom): FaultProfile {
-  const aimed = Array.from(profile.faults, () => random.pick(stepFaults).name);
-  return { ...profile, faults: [...profile.faults, ...aimed] };
+/** Makes about half of the occurrences one of these faults. */
+function withAsMany(profile: FaultProfile, faults: readonly Fault[], random: SeededRandom): FaultProfile {
+  const added = Array.from(profile.faults, () => random.pick(faults).name);
+  return { ...profile, faults: [...profile.faults, ...added] };
 }
 
 function drawNetwork(random: SeededRandom): NetworkShape {

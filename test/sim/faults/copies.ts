@@ -156,7 +156,8 @@ function runBeside(occurrence: Occurrence): void {
   const unsynced = random.chance(0.5);
   const copies: SimMachine[] = [];
   const voters = () => copies.filter(({ id }) => cluster.isController(id)).map(({ id, address }) => `${id}@${address}`);
-  const differs = () => ({ 'controller.quorum.voters': voters().join(',') });
+  const bucket = copyBucket(cluster);
+  const differs = () => ({ 'controller.quorum.voters': voters().join(','), ...bucket });
   for (const { id } of cluster.machines) copies.push(cluster.copy(id, { unsynced, apart: true, differs }));
   for (const copy of copies) startCopy(copy);
   const client = cluster.client(`client-of-${copies[0]?.host}`);
@@ -167,6 +168,15 @@ function runBeside(occurrence: Occurrence): void {
     cluster.network.kill(client.environment);
     for (const copy of copies) cluster.discard(copy);
   }, ms + SECOND_CLUSTER_MS);
+}
+
+/** The copies have the original's cluster id, so they need a bucket of their own. Returns the setting for that. */
+function copyBucket({ settings, stores, copied }: SimCluster): Record<string, string> {
+  const url = settings['flotilla.remote.storage.url'];
+  if (url === undefined) return {};
+  const copy = stores.at(`${url}-${copied}`);
+  copy.fill(stores.at(String(url)).objects);
+  return { 'flotilla.remote.storage.url': copy.url };
 }
 
 /** These records were never sent to the original cluster, so the checker reports any that are read there. */

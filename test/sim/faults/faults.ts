@@ -8,6 +8,7 @@ import { membershipFaults } from './membership.ts';
 import { networkFaults } from './network.ts';
 import { processFaults } from './process.ts';
 import { stepFaults } from './steps.ts';
+import { storeFaults } from './store.ts';
 
 /** The faults that every world draws from. Their order affects the draws. Add new faults last in their file. Doing so changes all seeds. */
 const drawn = [...processFaults, ...networkFaults, ...diskFaults, ...membershipFaults, ...logFaults, ...addressFaults, ...copyFaults];
@@ -15,4 +16,6 @@ const drawn = [...processFaults, ...networkFaults, ...diskFaults, ...membershipF
 export const COMMON_FAULTS: readonly string[] = drawn.map(({ name }) => name);
 
 /** All faults by name. */
-export const FAULTS: ReadonlyMap<string, Fault> = new Map([...drawn, pauseTwice, ...stepFaults].map((fault) => [fault.name, fault]));
+export const FAULTS: ReadonlyMap<string, Fault> = new Map(
+  [...drawn, pauseTwice, ...stepFaults, ...storeFaults].map((fault) => [fault.name, fault]),
+);

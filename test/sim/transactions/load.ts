@@ -19,6 +19,8 @@ const SLACK_MS = 10_000;
 /** The time limit for `client.process` to catch up after all faults are healed. */
 const CATCH_UP_MS = 50_000;
 const POLL_INTERVAL_MS = 100;
+/** A fetch that does not wait gets nothing while its records are being downloaded. */
+const DOWNLOAD_MS = 500;
 /** The maximum time between two transactions of the producer that lives through all faults. */
 const SURVIVOR_MS = 3_000;
 
@@ -27,7 +29,8 @@ export class TransactionLoad {
   readonly watch: TransactionObserver;
   readonly #stop = new AbortController();
   readonly #pipeline: Pipeline | undefined;
-  readonly #ids: readonly string[];
+  /** The producers' transactional ids, which also name their groups. */
+  readonly ids: readonly string[];
   #work: Promise<unknown>[] = [];
   #checkedMs = 0;
   /** The producer that lives through all faults. `transact` runs one transaction, and says whether it committed. */
@@ -38,7 +41,7 @@ export class TransactionLoad {
     const { cluster, logs, findings, shape } = this.scene;
     this.watch = new TransactionObserver(cluster, logs, findings);
     this.#pipeline = shape.processors > 0 ? new Pipeline(this.scene) : undefined;
-    this.#ids = shape.styles.map((style, at) => `${style}-${at}`);
+    this.ids = shape.styles.map((style, at) => `${style}-${at}`);
   }
 
   /** Creates the topics, including the system topics, and starts the load. */
@@ -52,7 +55,7 @@ export class TransactionLoad {
     }
     await this.probe();
     await this.#askGroupOffsets();
-    const owners = shape.styles.map((style, at) => new Owners(scene, { style, transactionalId: this.#ids[at] as string, operator }));
+    const owners = shape.styles.map((style, at) => new Owners(scene, { style, transactionalId: this.ids[at] as string, operator }));
     this.#work = [
       ...owners.map((each) => each.run()),
       ...(this.#pipeline === undefined ? [] : [this.#pipeline.run()]),
@@ -61,7 +64,7 @@ export class TransactionLoad {
       scene.sdkClient('txn-reader').client.then((client) => this.#readWithSdk(client)),
       this.#repeat('txn-fetcher', this.#fetcher()),
       this.#repeat('txn-ends', (client) => fetchStableOffset(scene, client, scene.random.pick(logs))),
-      this.#repeat('txn-offsets', (client) => fetchGroupOffset(scene, client, scene.random.pick(this.#ids))),
+      this.#repeat('txn-offsets', (client) => fetchGroupOffset(scene, client, scene.random.pick(this.ids))),
     ];
     for (const work of this.#work) scene.background(work);
   }
@@ -130,7 +133,8 @@ export class TransactionLoad {
       for (const { id, host } of scene.cluster.machines) {
         if (!states.some((state) => state.host === host)) continue;
         const reading = new Reading(log, `of ${host}`, scene.findings);
-        while (reading.position < log.endOffset) if (!(await fetchFrom(scene, client, id, reading))) await client.refresh(this.#topics);
+        while (reading.position < log.endOffset)
+          if (!(await fetchFrom(scene, client, id, reading, DOWNLOAD_MS))) await client.refresh(this.#topics);
       }
     }
     client.kill();
@@ -147,7 +151,7 @@ export class TransactionLoad {
 
   async #askGroupOffsets(): Promise<void> {
     const client = this.scene.kafkaClient('txn-last-offsets');
-    for (const id of this.#ids) while (!(await fetchGroupOffset(this.scene, client, id))) await client.pause();
+    for (const id of this.ids) while (!(await fetchGroupOffset(this.scene, client, id))) await client.pause();
     client.kill();
   }
 

@@ -106,6 +106,7 @@ export class TransactionObserver implements Steps {
       return {
         host: machine.host,
         lastStableOffset: partition.lastStableOffset,
+        localStartOffset: partition.log.localStartOffset,
         open: partition.openTransactions().length,
         aborted: partition.abortedBetween(partition.logStartOffset, partition.highWatermark),
         producers: producers.map(({ producerId, epoch, lastSequence }) => `${producerId}/${epoch}/${lastSequence}`).join(' '),

@@ -10,6 +10,7 @@ import { ExactlyOnce, outputOf } from './exactly-once.ts';
 import { contentOf } from './records.ts';
 import { KEPT, OUTPUT } from './shape.ts';
 
+export const PROCESSORS = 'processors';
 /** The maximum time between two membership changes. */
 const CHANGE_MS = 5_000;
 const SESSION_MS = 2_000;
@@ -80,7 +81,7 @@ export class Pipeline {
       {
         from: KEPT,
         to: OUTPUT,
-        group: 'processors',
+        group: PROCESSORS,
         sessionTimeoutMs: SESSION_MS,
         transactionTimeoutMs: shape.timeoutMs,
         concurrency: random.pick([1, 8]),

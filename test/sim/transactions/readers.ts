@@ -49,11 +49,17 @@ export async function readWithSdk(scene: TransactionContext, client: Client, sig
 }
 
 /** Fetches once from a broker, and filters as Kafka's consumer does. Resolves with whether the reader advanced. */
-export async function fetchFrom(scene: TransactionContext, client: ClusterClient, brokerId: number, reading: Reading): Promise<boolean> {
+export async function fetchFrom(
+  scene: TransactionContext,
+  client: ClusterClient,
+  brokerId: number,
+  reading: Reading,
+  maxWaitMs = 0,
+): Promise<boolean> {
   const { log, position: fetchOffset } = reading;
   const { topic, partition } = log.place;
   const partitions = [{ partition, fetchOffset, partitionMaxBytes: scene.random.pick([300, 3_000, 100_000]) }];
-  const asked = { maxWaitMs: 0, minBytes: 1, maxBytes: 1 << 20, isolationLevel: READ_COMMITTED, topics: [{ topic, partitions }] };
+  const asked = { maxWaitMs, minBytes: 1, maxBytes: 1 << 20, isolationLevel: READ_COMMITTED, topics: [{ topic, partitions }] };
   const answer = (await client.ask(brokerId, fetch, 12, asked))?.responses[0]?.partitions[0];
   if (answer?.errorCode === OFFSET_OUT_OF_RANGE) reading.cameTo(log.startOffset);
   if (answer?.errorCode === 0) {

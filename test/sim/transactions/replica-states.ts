@@ -5,6 +5,8 @@ import type { Findings } from './findings.ts';
 export interface ReplicaState {
   readonly host: string;
   readonly lastStableOffset: number;
+  /** Aborted transactions that end below it are listed in the bucket. Default: the log's start. */
+  readonly localStartOffset?: number;
   readonly open: number;
   readonly aborted: readonly { readonly producerId: number; readonly firstOffset: number; readonly lastOffset: number }[];
   /** The replica's producer state, as text. */
@@ -17,8 +19,9 @@ export function compareReplicas(log: CommittedLog, replicas: readonly ReplicaSta
     `producer ${producerId} from ${firstOffset} to ${lastOffset}`;
   const aborted = log.aborted.map(({ producerId, firstOffset, end }) => ({ producerId, firstOffset, lastOffset: end?.offset ?? 0 }));
   const real = new Set(aborted.map(nameOf));
-  const needed = isCompacted ? [] : aborted.filter(({ lastOffset }) => lastOffset > log.startOffset).map(nameOf);
   for (const replica of replicas) {
+    const from = Math.max(log.startOffset, replica.localStartOffset ?? 0);
+    const needed = isCompacted ? [] : aborted.filter(({ lastOffset }) => lastOffset > from).map(nameOf);
     const where = `${log.name} on ${replica.host}`;
     const known = new Set(replica.aborted.map(nameOf));
     if (replica.open > 0) fail(`${where} has an open transaction at the end`);

@@ -1,0 +1,65 @@
+/** Reads the simulated bucket without requests, so that checking it changes nothing in the world. */
+import { concat } from '../../../src/base/bytes.ts';
+import { decodeHistory, decodeRoot, decodeTable, idOf, type Place, placesOf, type Root } from '../../../src/broker/backup/format.ts';
+import { type BlockCodec, type BlockReference, openBlock, openBlocks } from '../../../src/broker/remote/blocks.ts';
+import { clusterOf, packKey } from '../../../src/broker/remote/keys.ts';
+import { decodeManifest, decodePage, keyOf, type Row } from '../../../src/broker/remote/manifest.ts';
+import { decodeImage } from '../../../src/metadata/checkpoint.ts';
+import type { RemoteTier } from '../../../src/storage/log/remote-tier.ts';
+import type { SimObjectStore } from '../../../src/testing/world/object-store.ts';
+
+/** Its methods throw if they need an object that the bucket does not have. */
+export class BucketReader {
+  readonly #store: SimObjectStore;
+  readonly #codec: BlockCodec;
+  readonly #pages = new Map<string, readonly Row[]>();
+
+  constructor(store: SimObjectStore, codec: BlockCodec) {
+    this.#store = store;
+    this.#codec = codec;
+  }
+
+  /** A manifest's segments and pages, at all levels, that end above the offset. */
+  rowsOf(tier: RemoteTier | undefined, offset = 0): Row[] {
+    const opened = (rows: readonly Row[]): Row[] =>
+      rows.filter(({ nextOffset }) => nextOffset > offset).flatMap((row) => (row.level === 0 ? row : [row, ...opened(this.#page(row))]));
+    return opened(decodeManifest(tier).rows);
+  }
+
+  root(key: string): Root {
+    return decodeRoot(concat(openBlocks(key, this.#object(key), this.#codec)), key);
+  }
+
+  /** The keys of all that a restore of this backup needs. */
+  keysOfBackup(key: string): Set<string> {
+    const root = this.root(key);
+    const packOf = ({ pack }: Place) => packKey(clusterOf(key), pack);
+    const read = (places: readonly Place[]) => concat(places.map((place) => this.#block(packOf(place), place)));
+    const { topics } = decodeImage(read(root.metadata));
+    const table = root.table.length === 0 ? [] : decodeTable(read(root.table));
+    const keys = [...root.metadata, ...root.table].map(packOf);
+    for (const entry of new Map([...table, ...root.changes].map((each) => [idOf(each), each])).values()) {
+      if (!topics.has(entry.topicId)) continue;
+      const { remote } = decodeHistory(read([entry.history]));
+      keys.push(...placesOf(entry).map(packOf), ...this.rowsOf(remote, entry.logStartOffset).map(keyOf));
+    }
+    return new Set(keys);
+  }
+
+  #page(page: Row): readonly Row[] {
+    const key = keyOf(page);
+    const rows = this.#pages.get(key) ?? decodePage(this.#block(key, page.lastBlock), page);
+    this.#pages.set(key, rows);
+    return rows;
+  }
+
+  #block(key: string, block: BlockReference): Uint8Array {
+    return openBlock(key, this.#object(key).subarray(block.position, block.position + block.length), block, this.#codec);
+  }
+
+  #object(key: string): Uint8Array {
+    const object = this.#store.objects.get(key);
+    if (object === undefined) throw new Error(`a manifest or a backup names ${key}, which the bucket does not have`);
+    return object.bytes;
+  }
+}
