@@ -15,6 +15,15 @@ export class JavaClient extends RemoteClient {
     return new JavaClient(new ClientProcess([...JAVA, '-cp', classPath, 'Loads', bootstrap, String(RECORD_BYTES)]));
   }
 
+  override async createTopic(topic: string, partitions: number, configs: Readonly<Record<string, string>> = {}): Promise<void> {
+    await this.program.request('create', topic, partitions, ...Object.entries(configs).map(([key, value]) => `${key}=${value}`));
+  }
+
+  /** Counts the records that have left the leaders' disks. */
+  async remoteRecords(topic: string, partitions: number): Promise<number | undefined> {
+    return (await this.program.request('remote', topic, partitions))[0];
+  }
+
   /** Sets a key of all brokers, while they run. */
   async configure(key: string, value: string): Promise<void> {
     await this.program.request('configure', key, value);

@@ -11,7 +11,7 @@ const JAVA = [...IN_OWN_SESSION, 'java', '-Xmx1g', '-XX:+UseG1GC', '-Dorg.slf4j.
 /** The brokers share one machine, so each has fewer threads than by default. */
 const SETTINGS = ['num.network.threads=2', 'num.io.threads=4', `log.segment.delete.delay.ms=${DELETE_DELAY_MS}`];
 
-/** Starts three brokers. They write to the page cache, and do not sync. */
-export function startKafka(): Promise<RealKafka> {
-  return RealKafka.start(SETTINGS, { brokers: 3, java: JAVA });
+/** Starts three brokers. They write to the page cache, and do not sync. `more` holds lines for `server.properties`. */
+export function startKafka(more: readonly string[] = []): Promise<RealKafka> {
+  return RealKafka.start([...SETTINGS, ...more], { brokers: 3, java: JAVA });
 }

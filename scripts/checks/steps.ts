@@ -1,6 +1,6 @@
 /** Every step of the checks. `npm run check`, CI and `npm run test:all` each run one more stage of this list. */
 import { SEED } from '../../test/seeds.ts';
-import { CI_SEEDS, CORE_SEEDS, OLDER_SEEDS } from '../../test/sim/failed-seeds.ts';
+import { CI_SEEDS, CI_TIER_SEEDS, CORE_SEEDS, OLDER_SEEDS } from '../../test/sim/failed-seeds.ts';
 import { OLDER_LEVELS } from '../../test/upgrade/base.ts';
 import { type Tier, testFiles, tierOf } from './tiers.ts';
 import { TOOLS, type Tool } from './tools.ts';
@@ -71,9 +71,10 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       isCpuBound: true,
       reads: SEED_LISTS,
     },
-    { name: 'seeds-broker', commands: [`${SIM} --list ${CI_SEEDS}`], isCpuBound: true, reads: SEED_LISTS },
+    { name: 'seeds-broker', commands: [`${SIM} --list ${CI_SEEDS} --tiers off`], isCpuBound: true, reads: SEED_LISTS },
     // Only a quarter of the other seeds draw transactions.
-    { name: 'seeds-transactions', commands: [`${SIM} --seeds 1 --from 7 --transactions on --safety 15000`], isCpuBound: true },
+    { name: 'seeds-transactions', commands: [`${SIM} --seeds 1 --from 7 --transactions on --tiers off --safety 15000`], isCpuBound: true },
+    { name: 'seeds-tiers', commands: [`${SIM} --list ${CI_TIER_SEEDS} --tiers on --safety 30000`], isCpuBound: true, reads: SEED_LISTS },
     {
       name: 'reference',
       commands: ['node scripts/reference.ts'],
@@ -123,7 +124,8 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         `${SIM} --seeds 20 --from ${SEED}`,
         `${SIM} --seeds 10 --from 1`,
         `${SIM} --seeds 2 --from 8 --transactions on --safety 15000`,
-        `${SIM} --list ${OLDER_SEEDS}`,
+        `${SIM} --list ${OLDER_SEEDS} --tiers off`,
+        `${SIM} --seeds 6 --from ${SEED} --tiers on --transactions on`,
       ],
       isCpuBound: true,
       reads: SEED_LISTS,
@@ -225,6 +227,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/connect/sinks.ts --seconds 0.3',
         'node bench/connect/mirror.ts --records 200000 --rounds 1 --warm-up 0',
         'node bench/streams/main.ts --smoke',
+        'node bench/tiers/main.ts --smoke',
         'node bench/sql/many.ts --smoke',
         'node bench/sql/main.ts --smoke',
         'node bench/connect/health.ts --smoke',

@@ -14,18 +14,22 @@ import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.admin.AlterConfigOp;
 import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.admin.OffsetSpec;
 import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
 /**
  * Runs loads with Kafka's Java client. Arguments: bootstrap, record bytes.
  *
- * It serves the commands of ../remote-client.ts, and two more. It exits on any error.
+ * It serves the commands of ../remote-client.ts, and these. It exits on any error.
  *
  *   produce TOPIC RECORDS FILE KEY=VALUE...  seconds, and bytes sent; FILE has one value per line
+ *   create TOPIC PARTITIONS KEY=VALUE...     with the topic's settings
+ *   remote TOPIC PARTITIONS                  the sum of the first local offsets
  *   configure KEY VALUE                      sets a key of all brokers
  */
 public class Loads {
@@ -57,8 +61,12 @@ public class Loads {
     String topic = words.length > 1 ? words[1] : "";
     switch (words[0]) {
       case "create":
-        admin.createTopics(List.of(new NewTopic(topic, Integer.parseInt(words[2]), (short) 3))).all().get();
+        admin.createTopics(List.of(new NewTopic(topic, Integer.parseInt(words[2]), (short) 3).configs(settings(words, 3)))).all().get();
         return "";
+      case "remote":
+        var asked = new HashMap<TopicPartition, OffsetSpec>();
+        for (int at = 0; at < Integer.parseInt(words[2]); at++) asked.put(new TopicPartition(topic, at), OffsetSpec.earliestLocal());
+        return "" + admin.listOffsets(asked).all().get().values().stream().mapToLong(found -> found.offset()).sum();
       case "delete":
         admin.deleteTopics(List.of(topic)).all().get();
         return "";
