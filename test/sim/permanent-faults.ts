@@ -81,7 +81,11 @@ export function applyPermanentFaults(cluster: SimCluster, { machines, links, see
         ends.push(disk.stall());
         break;
       case 'slow loop':
-        if (environment !== undefined) environment.turnMs = () => 40;
+        if (environment === undefined) break;
+        environment.turnMs = () => 40;
+        ends.push(() => {
+          environment.turnMs = undefined;
+        });
         break;
     }
   }
