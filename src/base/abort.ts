@@ -41,7 +41,7 @@ export function onAbort(signal: Abortable, run: () => void): () => void {
 }
 
 interface Signal extends Abortable {
-  readonly reason: unknown;
+  readonly reason?: unknown;
 }
 
 /** Returns the error for an aborted signal: its reason if that is a FlotillaError, such as CLOSED, and otherwise ABORTED. */

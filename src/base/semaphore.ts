@@ -1,40 +1,54 @@
-import { abortError, onAbort, throwIfAborted } from './abort.ts';
+import { type Abortable, abortError, onAbort, throwIfAborted } from './abort.ts';
 
 /** Limits how much work runs at once. Waiters get their turns in order. */
 export class Semaphore {
   readonly #waiting = new Set<() => void>();
-  #free: number;
+  readonly #permits: () => number;
+  #taken = 0;
 
-  constructor(permits: number) {
-    this.#free = permits;
+  /** A function is called at each use. */
+  constructor(permits: number | (() => number)) {
+    this.#permits = typeof permits === 'number' ? () => permits : permits;
   }
 
   /** The signal ends only the wait. Errors: ABORTED, and those of `work`. */
-  async run<T>(signal: AbortSignal, work: () => Promise<T>): Promise<T> {
-    throwIfAborted(signal);
-    if (this.#free > 0) this.#free--;
-    else await this.#turn(signal);
+  async run<T>(signal: Abortable, work: () => Promise<T>): Promise<T> {
+    await this.acquire(signal);
     try {
       return await work();
     } finally {
-      const [next] = this.#waiting;
-      if (next === undefined) this.#free++;
-      else next();
+      this.release();
     }
   }
 
-  #turn(signal: AbortSignal): Promise<void> {
+  /** Waits for a permit, which {@link release} gives back. Errors: ABORTED. */
+  acquire(signal: Abortable): Promise<void> {
     return new Promise((resolve, reject) => {
+      throwIfAborted(signal);
       const admit = () => {
-        this.#waiting.delete(admit);
-        release();
+        stopListening();
         resolve();
       };
-      const release = onAbort(signal, () => {
+      const stopListening = onAbort(signal, () => {
         this.#waiting.delete(admit);
         reject(abortError(signal));
       });
       this.#waiting.add(admit);
+      this.#admit();
     });
+  }
+
+  release(): void {
+    this.#taken--;
+    this.#admit();
+  }
+
+  #admit(): void {
+    for (const admit of this.#waiting) {
+      if (this.#taken >= this.#permits()) return;
+      this.#taken++;
+      this.#waiting.delete(admit);
+      admit();
+    }
   }
 }

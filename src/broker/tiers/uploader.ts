@@ -4,6 +4,7 @@ import { concat, lengthOf } from '../../base/bytes.ts';
 import { RemoteStorageError } from '../../base/object-store.ts';
 import { pause } from '../../base/pause.ts';
 import { ByteRateLimiter } from '../../base/rate-limiter.ts';
+import { Semaphore } from '../../base/semaphore.ts';
 import type { BatchRun, PartitionLog } from '../../storage/types.ts';
 import type { Row } from '../remote/manifest.ts';
 import { type Batches, writeSegment } from '../remote/segment.ts';
@@ -27,13 +28,14 @@ interface Cut {
 export class Uploader {
   readonly #context: TierContext;
   readonly #rate: ByteRateLimiter;
-  readonly #waiting: (() => void)[] = [];
-  #inMemory = 0;
+  /** One for each segment in memory. */
+  readonly #places: Semaphore;
   /** The uploads that have failed since one succeeded. */
   #failures = 0;
 
   constructor(context: TierContext) {
     this.#context = context;
+    this.#places = new Semaphore(() => context.config().concurrentUploads);
     this.#rate = new ByteRateLimiter(() => context.config().uploadBytesPerSecond);
   }
 
@@ -46,7 +48,7 @@ export class Uploader {
     // Taken before the reads, because a new start of the log replaces it with a pruned one.
     const aborted = led.partition.state.producers?.transactions?.aborted;
     for (let offset = from; offset < until && uploads.length < count; ) {
-      await this.#acquire();
+      await this.#places.acquire(this.#context.signal);
       const cut = cutSegment(led.partition.log, offset, until, this.#context.config().segmentBytes);
       const upload = cut.then((content) => this.#put(led, content, aborted?.between(content.baseOffset, content.nextOffset) ?? []));
       uploads.push(upload.catch((error: unknown) => ({ error })));
@@ -73,12 +75,6 @@ export class Uploader {
     return { level: 0, ...place, baseOffset, nextOffset, ...written };
   }
 
-  /** Each partition waits for one place at most, and every upload ends within its timeout. */
-  async #acquire(): Promise<void> {
-    if (this.#inMemory < this.#context.config().concurrentUploads) this.#inMemory++;
-    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
-  }
-
   /** A place rests after a failure. Otherwise a store that is down would keep the disk busy with reads for thousands of partitions. */
   async #releaseAfter(upload: Promise<Row>): Promise<void> {
     const { environment, signal } = this.#context;
@@ -88,9 +84,7 @@ export class Uploader {
     } catch (error) {
       if (error instanceof RemoteStorageError) await pause(environment, exponentialMs(this.#failures++, MIN_REST_MS, MAX_REST_MS), signal);
     }
-    const next = this.#waiting.shift();
-    if (next === undefined) this.#inMemory--;
-    else next();
+    this.#places.release();
   }
 }
 

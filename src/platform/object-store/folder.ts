@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { mkdir, open, opendir, readdir, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { Abortable } from '../../base/abort.ts';
+import { type Abortable, abortable } from '../../base/abort.ts';
 import { lengthOf } from '../../base/bytes.ts';
 import {
   type ByteRange,
@@ -12,11 +12,11 @@ import {
   RemoteStorageError,
   type StoredObject,
 } from '../../base/object-store.ts';
+import { Semaphore } from '../../base/semaphore.ts';
 import { NodeDisk } from '../disk/disk.ts';
 import { rename } from '../disk/rename.ts';
 import { FolderRoot, UPLOADS, unlessAbsent } from './folder-root.ts';
 import { checkKey, isKey, PAGE_KEYS } from './key.ts';
-import { ThreadShare } from './thread-share.ts';
 
 /** An unfinished object of this age has lost its writer. */
 const STALE_MS = 3_600_000;
@@ -34,8 +34,11 @@ const ADVICE: Readonly<Record<string, string>> = {
   ENOTDIR: 'Name a folder, not a file.',
 };
 
-/** All folder stores of a process share half of its threads. */
-const threads = new ThreadShare(Math.max(1, Math.floor((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2)));
+/**
+ * All folder stores of a process share half of libuv's threads, and each request uses one at a time. A call to a hung mount cannot be
+ * cancelled, so it counts until it ends. Without a limit, four such calls would stop the write-ahead log.
+ */
+const threads = new Semaphore(Math.max(1, Math.floor((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2)));
 
 export class FolderStore implements ObjectStore {
   readonly #path: string;
@@ -120,7 +123,7 @@ export class FolderStore implements ObjectStore {
   async close(): Promise<void> {}
 
   #run<T>(key: string, signal: Abortable, work: () => Promise<T>): Promise<T> {
-    return threads.run(signal, async () => {
+    const running = threads.run(signal, async () => {
       checkKey(key);
       try {
         if (!this.#isChecked) await this.#root.check();
@@ -133,6 +136,7 @@ export class FolderStore implements ObjectStore {
         throw new RemoteStorageError(code in ADVICE ? 'refused' : 'unavailable', text, { cause });
       }
     });
+    return abortable(running, signal);
   }
 
   async #ifPresent<T>(call: Promise<T>): Promise<T | undefined> {
