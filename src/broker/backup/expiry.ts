@@ -8,8 +8,9 @@ import { isObjectLost } from '../../base/object-store.ts';
 import { awaitedSources } from '../partition/seeding.ts';
 import { backupIdOf, backupKey, backupsFolder, packNameOf, packsFolder, timeOfId } from '../remote/keys.ts';
 import type { BackupContext } from './context.ts';
+import { checkOwnBackup } from './lineage.ts';
 import { oldestStaleMs } from './status.ts';
-import { readRoot } from './stored.ts';
+import { openBackup, readRoot } from './stored.ts';
 
 const CONCURRENT_READS = 8;
 
@@ -20,7 +21,7 @@ interface ListedRoot {
   readonly modifiedMs: number;
 }
 
-/** `nowMs` is a trusted wall clock. Resolves with the numbers of deleted objects. Errors: those of Bucket. */
+/** `nowMs` is a trusted wall clock. Resolves with the numbers of deleted objects. Errors: INVALID_CONFIG, those of Bucket. */
 export async function expireBackups(context: ExpiryContext, nowMs: number): Promise<{ readonly backups: number; readonly packs: number }> {
   const { clusterId, buckets, config, signal } = context;
   const { backupIntervalMs, deleteDelayMs } = config();
@@ -33,6 +34,10 @@ export async function expireBackups(context: ExpiryContext, nowMs: number): Prom
   // Ages count up to the newest backup, by the store's clock. So neither an outage nor a clock that is ahead takes the last backups.
   const beforeMs = (isOn ? Math.min(nowMs, newest?.modifiedMs ?? nowMs) : nowMs) - deleteDelayMs;
   const expired = await expiredRoots(context, roots, beforeMs);
+  if (newest !== undefined && expired.size > 0) {
+    const stored = await openBackup(buckets.own, clusterId, newest.id, signal).catch(unlessLost);
+    if (stored !== undefined) checkOwnBackup(context.metadata.image, stored.image);
+  }
   await buckets.own.delete(
     Array.from(expired, ({ id }) => backupKey(clusterId, id)),
     signal,
@@ -69,8 +74,9 @@ async function expiredRoots(context: ExpiryContext, roots: readonly ListedRoot[]
 }
 
 function readUnlessLost({ buckets, clusterId, signal }: ExpiryContext, { id }: ListedRoot) {
-  return readRoot(buckets.own, clusterId, id, signal).catch((error: unknown) => {
-    if (!isObjectLost(error)) throw error;
-    return undefined;
-  });
+  return readRoot(buckets.own, clusterId, id, signal).catch(unlessLost);
+}
+
+function unlessLost(error: unknown): undefined {
+  if (!isObjectLost(error)) throw error;
 }

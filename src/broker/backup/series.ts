@@ -19,6 +19,7 @@ import {
   type Root,
   type StalePartition,
 } from './format.ts';
+import { checkOwnBackup } from './lineage.ts';
 import { auditPacks } from './pack-audit.ts';
 import { PackWriter } from './packs.ts';
 import { openBackup, StoredBackup } from './stored.ts';
@@ -59,11 +60,13 @@ export class BackupSeries implements Earlier {
     this.#orderMs = Math.max(this.#orderMs, timeOfId(id));
     this.drafts = new Map();
     this.#backupsUntilAudit = 0;
-    this.newest = await openBackup(buckets.own, clusterId, id, signal).catch((error: unknown) => {
+    const found = await openBackup(buckets.own, clusterId, id, signal).catch((error: unknown) => {
       if (!isObjectLost(error)) throw error;
       log.error('backup.unreadable', { backup: id, error: error.message });
       return undefined;
     });
+    if (found !== undefined) checkOwnBackup(this.#context.metadata.image, found.image);
+    this.newest = found;
   }
 
   /** Looks for lost and wasteful packs, if that is due or `isForced`. */

@@ -31,10 +31,12 @@ export class BackupWorld implements AsyncDisposable {
     this.buckets = new Buckets(URL, { platform, environment, crc32, timeoutMs: () => 30_000 });
   }
 
-  static async start(settings: Readonly<Record<string, string | number>> = {}): Promise<BackupWorld> {
+  static async start(settings: Readonly<Record<string, string | number>> = {}, earlier?: BackupWorld): Promise<BackupWorld> {
     const few = { 'transaction.state.log.num.partitions': 1, 'offsets.topic.num.partitions': 1 };
     const backups = { 'flotilla.remote.storage.url': URL, 'flotilla.backup.interval.ms': '1h' };
-    return new BackupWorld(await SimWorld.start({ settings: { ...few, ...backups, ...settings } }));
+    return new BackupWorld(
+      await SimWorld.start({ settings: { ...few, ...backups, ...settings }, ...(earlier && { stores: earlier.sim.cluster.stores }) }),
+    );
   }
 
   get admin() {
