@@ -170,7 +170,9 @@ describe('the backup of a busy cluster', () => {
     await sim.refused(restore({ backup: 'none' }), 'RESOURCE_NOT_FOUND', /has no backup .none.\. Its newest is \d+/);
     await sim.refused(restore({ from: 's3://sim/empty' }), 'RESOURCE_NOT_FOUND', /no backup of another cluster/);
     await sim.refused(restore({ cluster: world.id }), 'INVALID_REQUEST', /is this cluster/);
-    expect((await world.settle(restore())).notes).toEqual(["The backup's topic replaces the empty topic orders."]);
+    expect((await world.settle(restore())).notes).toEqual([
+      "The backup's topic replaces the empty topic orders. What a client wrote to it during the restore is gone.",
+    ]);
     await world.settle(early.send('orders', { value: 'early' }));
     expect([await world.read('orders'), await world.read('other')]).toEqual([[...orders, 'early'], []]);
     expect(await world.offsets('billing')).toEqual({ orders: 7 });

@@ -47,7 +47,12 @@ export async function restoreCluster(
     log.info('cluster.restored', { from: name.clusterId, backup: name.backupId, topics: stored.topics.size, notes: settings.notes });
   }
   const replaced = before.restore === undefined ? replacedTopics(before, stored).filter((topic) => holdsUsersData(topic.name)) : [];
-  const notes = [...replaced.map((topic) => `The backup's topic replaces the empty topic ${topic.name}.`), ...settings.notes];
+  const notes = [
+    ...replaced.map(
+      (topic) => `The backup's topic replaces the empty topic ${topic.name}. What a client wrote to it during the restore is gone.`,
+    ),
+    ...settings.notes,
+  ];
   const topics = Array.from(stored.topics.values(), (topic) => ({ stored: topic, to: topic }));
   return { ...reportOf(source.backup, metadata.image, topics), connectors, notes };
 }
