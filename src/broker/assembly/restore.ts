@@ -24,7 +24,11 @@ export function assembleRestore(context: AssemblyContext, remote: RemoteStorage 
 export function assembleSweep({ parts }: AssemblyContext, broker: BrokerContext, quorum: MetadataQuorum): void {
   const { remote, metadata, environment, log } = broker;
   const controller = () => activeController(quorum);
-  if (remote !== undefined) parts.add("deleted topics' objects", tombstoneSweep({ ...remote, metadata, environment, log, controller }));
+  const report = (problem: string | undefined) => {
+    broker.purgeProblem = problem;
+  };
+  if (remote !== undefined)
+    parts.add("deleted topics' objects", tombstoneSweep({ ...remote, metadata, environment, log, controller, report }));
 }
 
 export function activeController({ controller }: MetadataQuorum): QuorumController | undefined {

@@ -40,6 +40,8 @@ export interface BrokerContext {
   readonly remote?: RemoteStorage | undefined;
   tiers?: Pick<Tiers, 'statusOf'>;
   storeProbe?: Pick<StoreProbe, 'problem'>;
+  /** Why this controller could not delete the objects of a deleted topic. */
+  purgeProblem?: string | undefined;
   /** The status is defined on the active controller, while backups are on. */
   backups?: { status(): BackupStatus | undefined };
   /** Both are set before the broker serves clients, if it has a survey. */

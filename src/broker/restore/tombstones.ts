@@ -2,6 +2,7 @@
 import { must } from '../../base/assert.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { RemoteStorageError } from '../../base/object-store.ts';
 import type { QuorumController } from '../../controller/controller.ts';
 import { TIERS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataImage, MetadataView, TopicImage } from '../../metadata/image.ts';
@@ -34,22 +35,27 @@ export interface SweepOptions extends RemoteStorage {
   readonly controller: () => Pick<QuorumController, 'commit'> | undefined;
   readonly environment: Environment;
   readonly log: Logger;
+  /** Called after each pass, with its last failure. */
+  readonly report: (problem: string | undefined) => void;
 }
 
 export function tombstoneSweep(options: SweepOptions): PeriodicTask {
   const { metadata, environment, config, log } = options;
   const intervalMs = () => Math.min(MAX_INTERVAL_MS, Math.max(MIN_INTERVAL_MS, config().deleteDelayMs * DELAY_PRECISION));
   const task = new PeriodicTask(environment, intervalMs, async () => {
+    let problem: string | undefined;
     for (const tombstone of metadata.image.tombstones?.values() ?? []) {
       const controller = options.controller();
-      if (controller === undefined || task.signal.aborted) return;
+      if (controller === undefined || task.signal.aborted) break;
       try {
         await purge(options, controller, tombstone, task.signal);
       } catch (error) {
         if (!(error instanceof FlotillaError)) throw error;
         if (!task.signal.aborted) log.warn('topic.purge-failed', { topic: tombstone.name, error: error.message });
+        if (error instanceof RemoteStorageError) problem = `The objects of a deleted topic stay. ${error.message}`;
       }
     }
+    options.report(problem);
   });
   return task;
 }

@@ -167,3 +167,17 @@ it('tries no more uploads for many partitions than for a few, while the bucket r
   store.heal();
   await tiers.until(() => tiers.segments.length === 60);
 });
+
+it("tells health while a deleted topic's objects cannot be deleted", async () => {
+  await using tiers = await TieredWorld.start();
+  const { world, topic, store } = tiers;
+  await tiers.fill(5);
+  await tiers.offloaded();
+  store.inject({ kind: 'refused', requests: ['delete'], keys: /segment$/ });
+  await world.settle(world.client.admin.deleteTopic(topic.name));
+  await tiers.run(DELETE_DELAY_MS + 3_000);
+  expect(await tiers.findings()).toEqual(['store-unusable']);
+  store.heal();
+  await tiers.run(3_000);
+  expect([await tiers.findings(), tiers.segments]).toEqual([[], []]);
+});

@@ -52,7 +52,7 @@ function* needsOfStore({ nodeId, remote }: BrokerConfig, partitions: readonly Pa
 function* storeProblems(broker: BrokerContext, partitions: readonly Partition[]): Generator<Problem> {
   const { config, storeProbe, tiers } = broker;
   const self = `broker ${config.nodeId}`;
-  const problem = storeProbe?.problem ?? broker.remote?.reader.problem;
+  const problem = storeProbe?.problem ?? broker.remote?.reader.problem ?? broker.purgeProblem;
   if (problem !== undefined) yield ['store-unusable', () => `${self}: ${problem}`];
   if (config.remote.backupIntervalMs > 0 && isSecured(config) && !config.store.isEncrypted) yield ['backup-unencrypted', () => self];
   const causes = new Set<string>();
