@@ -15,6 +15,8 @@ RUN npm ci --omit=dev --no-audit --no-fund && rm -rf node_modules/node-linux-* n
   && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.[cm]ts' -o -name '*.map' \) -delete
 # Browsers get the ES modules of the console's editor, so its CommonJS copies are not needed.
 RUN find node_modules/@codemirror node_modules/@lezer -name '*.cjs' -delete
+# Node loads only the CommonJS copies of AWS's credential chain.
+RUN rm -rf node_modules/@aws-sdk/*/dist-es node_modules/@aws-sdk/*/dist-types node_modules/@smithy/*/dist-es node_modules/@smithy/*/dist-types
 # Remove LevelDB's sources, its binaries for other systems, and the test data of bintrees.
 RUN rm -rf node_modules/classic-level/deps node_modules/classic-level/prebuilds/android-* node_modules/classic-level/prebuilds/darwin-* \
   node_modules/classic-level/prebuilds/win32-* node_modules/bintrees/test \
@@ -43,8 +45,8 @@ COPY --from=bundle /build/flotilla/src/cli/bundle/start.bundle ./src/cli/bundle/
 # V8 reuses compiled code only if its options are the same as at run time.
 ENV NODE_COMPILE_CACHE=/flotilla/compiled NODE_OPTIONS=--max-semi-space-size=8
 RUN ln -s /flotilla/bin/flotilla.js /usr/local/bin/flotilla && install -d -o node -g node /var/lib/flotilla "$NODE_COMPILE_CACHE"
-# A new volume gets the owner of the directory that it is mounted on. docker-compose.secure.yaml mounts volumes here.
-RUN install -d -o node -g node /etc/flotilla /security /security/broker-1 /security/broker-2 /security/broker-3
+# A new volume gets the owner of the directory that it is mounted on. The compose files mount volumes here.
+RUN install -d -o node -g node /store /etc/flotilla /security /security/broker-1 /security/broker-2 /security/broker-3
 USER node
 # Run a broker once to fill the compile cache (12 MB). Containers then start from compiled code, even on a read-only file system.
 RUN flotilla start --set node.id=1 --set log.dirs=/tmp/first --set flotilla.http.listener=127.0.0.1:7180 & \

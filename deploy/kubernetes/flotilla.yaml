@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 128fe698c5bc9962: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, adacc50b3f8218eb: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.

@@ -1,5 +1,4 @@
 /** Renders the chart's workers with Helm. test/kubernetes/real runs them. */
-import { execFileSync } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { ServiceMonitor } from '@kubernetes-models/prometheus-operator/monitoring.coreos.com/v1/ServiceMonitor';
@@ -7,15 +6,14 @@ import { Deployment } from 'kubernetes-models/apps/v1/Deployment';
 import { PodDisruptionBudget } from 'kubernetes-models/policy/v1/PodDisruptionBudget';
 import { Service } from 'kubernetes-models/v1/Service';
 import { describe, expect, test } from 'vitest';
-import { parse, parseAllDocuments, stringify } from 'yaml';
-import { root } from '../../scripts/repository.ts';
+import { parse, stringify } from 'yaml';
 import { RELEASE } from '../../src/base/release.ts';
 import { readWorkerConfig } from '../../src/cli/worker/config.ts';
 import { type Manifest, ofKind, selects } from '../kubernetes/cluster.ts';
 import { TemporaryDirectory } from '../processes.ts';
+import { CHART, render } from './chart.ts';
 import { STATE_DIRECTORY } from './queries.ts';
 
-const CHART = join(root, 'deploy/helm/flotilla');
 const worker = {
   enabled: true,
   replicas: 3,
@@ -29,12 +27,6 @@ const worker = {
   volumeMounts: [{ name: 'files', mountPath: '/files' }],
   pod: { priorityClassName: 'streaming' },
 };
-
-function render(values: object, chart = CHART): Manifest[] {
-  const args = ['template', 'flotilla', chart, '--kube-version', '1.28.0', '--values', '-'];
-  const text = execFileSync('helm', args, { input: stringify(values), encoding: 'utf8', stdio: 'pipe' });
-  return parseAllDocuments(text).map((document) => document.toJS() as Manifest);
-}
 
 const isOfWorkers = ({ metadata }: Manifest) => metadata.name.startsWith('flotilla-worker');
 const deploymentIn = (all: readonly Manifest[]) => new Deployment(all.find(({ kind }: { kind: string }) => kind === 'Deployment') as never);

@@ -14,25 +14,27 @@ export const FOUNDERS = ['flotilla-1', 'flotilla-2', 'flotilla-3'];
 export const SECURE_BROKERS = ['secure-1', 'secure-2', 'secure-3'];
 const run = promisify(execFile);
 
+type Variables = Readonly<Record<string, string>>;
+
 export class ComposeCluster implements AsyncDisposable {
   readonly bootstrap: string;
-  readonly #file: string;
+  readonly #files: readonly string[];
   readonly #project: string;
-  readonly #environment: Readonly<Record<string, string>>;
+  readonly #environment: Variables;
   readonly #plugin = spawnSync('docker', ['compose', 'version']).status === 0;
 
-  private constructor(file: string, firstPort: number, workerImage = WORKER_IMAGE) {
-    this.#file = file;
+  private constructor(files: readonly string[], firstPort: number, variables: Variables = {}) {
+    this.#files = files;
     const ports = Array.from({ length: BROKERS }, (_, at) => firstPort + at);
     this.bootstrap = ports.map((port) => `127.0.0.1:${port}`).join(',');
     this.#project = `flotilla-test-${process.pid}`;
     const published = Object.fromEntries(ports.map((port, at) => [`FLOTILLA_PORT_${at + 1}`, String(port)]));
-    this.#environment = { ...published, FLOTILLA_WORKER_IMAGE: workerImage };
+    this.#environment = { ...published, FLOTILLA_WORKER_IMAGE: WORKER_IMAGE, ...variables };
   }
 
   /** Starts the three brokers without the worker. Resolves when they are healthy. */
   static async start(): Promise<ComposeCluster> {
-    const cluster = new ComposeCluster('docker-compose.yaml', await freePorts(BROKERS));
+    const cluster = new ComposeCluster(['docker-compose.yaml'], await freePorts(BROKERS));
     try {
       await new DockerComposeEnvironment(join(root, 'deploy'), 'docker-compose.yaml')
         .withProjectName(cluster.#project)
@@ -49,16 +51,26 @@ export class ComposeCluster implements AsyncDisposable {
 
   /** Starts docker-compose.secure.yaml with a plain `up`, as a user would. Resolves when the brokers and the worker are healthy. */
   static startSecure(): Promise<ComposeCluster> {
-    return ComposeCluster.#start('docker-compose.secure.yaml', [], [...SECURE_BROKERS, 'secure-worker']);
+    return ComposeCluster.#start(['docker-compose.secure.yaml'], [], [...SECURE_BROKERS, 'secure-worker']);
   }
 
   /** Starts the brokers and the worker of docker-compose.yaml. Resolves when they are healthy. */
   static startWithWorker(workerImage: string): Promise<ComposeCluster> {
-    return ComposeCluster.#start('docker-compose.yaml', ['worker'], [...FOUNDERS, 'worker'], workerImage);
+    return ComposeCluster.#start(['docker-compose.yaml'], ['worker'], [...FOUNDERS, 'worker'], { FLOTILLA_WORKER_IMAGE: workerImage });
   }
 
-  static async #start(file: string, named: readonly string[], awaited: readonly string[], workerImage?: string): Promise<ComposeCluster> {
-    const cluster = new ComposeCluster(file, await freePorts(BROKERS), workerImage);
+  /** Starts the brokers with docker-compose.store.yaml. Resolves when they are healthy. */
+  static startWithStore(variables: Variables): Promise<ComposeCluster> {
+    return ComposeCluster.#start(['docker-compose.yaml', 'docker-compose.store.yaml'], FOUNDERS, FOUNDERS, variables);
+  }
+
+  static async #start(
+    files: readonly string[],
+    named: readonly string[],
+    awaited: readonly string[],
+    variables?: Variables,
+  ): Promise<ComposeCluster> {
+    const cluster = new ComposeCluster(files, await freePorts(BROKERS), variables);
     try {
       await cluster.compose(['up', '--detach', ...named]);
       await cluster.untilHealthy(awaited);
@@ -76,7 +88,8 @@ export class ComposeCluster implements AsyncDisposable {
   /** Runs `docker compose`, or docker-compose 1.29, with these arguments. Returns its stdout. */
   async compose(args: readonly string[], image = IMAGE): Promise<string> {
     const [file, ...first] = this.#plugin ? ['docker', 'compose'] : ['docker-compose'];
-    const all = [...first, '--project-name', this.#project, '--file', `deploy/${this.#file}`, '--profile', 'five', ...args];
+    const files = this.#files.flatMap((name) => ['--file', `deploy/${name}`]);
+    const all = [...first, '--project-name', this.#project, ...files, '--profile', 'five', ...args];
     const { stdout } = await run(file as string, all, { cwd: root, env: { ...process.env, ...this.#environment, FLOTILLA_IMAGE: image } });
     return stdout.trim();
   }

@@ -54,6 +54,17 @@ test('the image is small, and has version, revision and licence labels', () => {
   });
 });
 
+test("the image has S3's client and AWS's credential chain, which gets a key from a mock", async () => {
+  const program = `import { createServer } from 'node:http';
+    import { remotePlatform } from '/flotilla/src/platform/object-store/remote-platform.ts';
+    const key = JSON.stringify({ AccessKeyId: 'role', SecretAccessKey: 's', Token: 't', Expiration: '2999-01-01T00:00:00Z' });
+    createServer(({ headers }, to) => to.setHeader('etag', '1').end(headers.authorization ?? key)).listen(8000, '127.0.0.1');
+    const store = await remotePlatform({ endpoint: 'http://127.0.0.1:8000' }).openStore('s3://logs');
+    process.stdout.write(await store.get('a', undefined, new AbortController().signal), () => process.exit());`;
+  const env = { AWS_EC2_METADATA_DISABLED: 'true', AWS_CONTAINER_CREDENTIALS_FULL_URI: 'http://127.0.0.1:8000' };
+  expect((await container.exec(['node', '--eval', program], { env })).output).toContain('Credential=role/');
+});
+
 test('a second container on the same volume is refused, although each has its own PID namespace', async () => {
   const args = ['run', '--rm', '--volumes-from', container.getId(), '--env', 'FLOTILLA_NODE_ID=1', IMAGE];
   const second = spawnSync('docker', args, { encoding: 'utf8', timeout: 60_000 });

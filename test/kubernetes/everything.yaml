@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 8107f0cb7824a4f9: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 415ac980983b15c5: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
@@ -454,6 +454,35 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: 'An open transaction has blocked read_committed consumers on {{ $labels.instance }} for {{ $value | humanizeDuration }}'
+  
+    - name: flotilla-store
+      rules:
+        - alert: FlotillaStoreFails
+          expr: sum by (kind) (flotilla_remote_problems{kind=~"store-missing|store-unusable|uploads-failing"}) > 0
+          for: 10m
+          labels: { severity: critical }
+          annotations:
+            summary: 'Brokers cannot use the store ({{ $labels.kind }}), so old records may be unreadable, and the disks fill'
+        - alert: FlotillaObjectsLost
+          expr: sum(flotilla_remote_problems{kind="objects-lost"}) > 0
+          for: 1m
+          labels: { severity: critical }
+          annotations:
+            summary: '{{ $value }} replicas found objects in the store missing or damaged'
+        - alert: FlotillaUploadsFallBehind
+          expr: >-
+            max(flotilla_remote_behind_seconds) > 300
+            and deriv(sum(flotilla_remote_pending_bytes)[15m:1m]) > 0
+          for: 15m
+          labels: { severity: warning }
+          annotations:
+            summary: 'Uploads to the store are {{ $value | humanizeDuration }} behind, and their backlog is growing'
+        - alert: FlotillaBackupFails
+          expr: max by (kind) (flotilla_remote_problems{kind=~"backup-late|backup-failing|backup-stale"}) > 0
+          for: 10m
+          labels: { severity: warning }
+          annotations:
+            summary: 'Backups are late, fail, or lack partitions ({{ $labels.kind }})'
   
     - name: flotilla-workers
       rules:

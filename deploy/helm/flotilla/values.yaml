@@ -20,6 +20,26 @@ storage:
   # If empty, the cluster's default storage class is used.
   className: ""
 
+# The store for old records and backups. See deploy/kubernetes/README.md#backups.
+store:
+  # s3://BUCKET/PREFIX or azure://ACCOUNT/CONTAINER/PREFIX.
+  url: ""
+  # For a folder instead: a ReadWriteMany claim, which all brokers mount. The URL is then file:///store.
+  claim: ""
+  # The server, if it is not Amazon's or Microsoft's.
+  endpoint: ""
+  region: ""
+  # A ConfigMap with ca.crt, if a private authority has issued the server's certificate.
+  caConfigMap: ""
+  # A Secret with any of ACCESS_KEY_ID, SECRET_KEY, TOKEN and ENCRYPTION_KEYS. Brokers read it when they start.
+  secret: ""
+  # Creates the service account RELEASE with these annotations, such as eks.amazonaws.com/role-arn.
+  identity: {}
+  # Such as 5m. If empty, there are no backups.
+  backupInterval: ""
+  # Creates a NetworkPolicy: brokers may then connect only to this release's pods, to DNS, and where these egress rules allow.
+  egress: []
+
 # `small` is for a one-node cluster on a laptop (kind, minikube). Each broker requests a quarter of a core and 512 MiB,
 # and `resources` is ignored.
 # `standard` uses `resources`.

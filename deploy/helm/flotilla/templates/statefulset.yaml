@@ -1,3 +1,5 @@
+{{- /* Values that an upgrade reuses may lack `store`. */ -}}
+{{- $store := .Values.store | default dict -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -16,7 +18,13 @@ spec:
   template:
     metadata:
       labels: {{- include "flotilla.selector" . | nindent 8 }}
+        {{- if hasKey ($store.identity | default dict) "azure.workload.identity/client-id" }}
+        azure.workload.identity/use: "true"
+        {{- end }}
     spec:
+      {{- if $store.identity }}
+      serviceAccountName: {{ .Release.Name }}
+      {{- end }}
       {{- with .Values.pod }}
       {{- toYaml . | nindent 6 }}
       {{- end }}
@@ -97,6 +105,15 @@ spec:
               {{- else }}
               value: 127.0.0.1:9101
               {{- end }}
+            {{- with include "flotilla.storeVariables" $store | trim }}
+            {{- . | nindent 12 }}
+            {{- end }}
+          {{- with $store.secret }}
+          envFrom:
+            - prefix: FLOTILLA_REMOTE_STORAGE_
+              secretRef:
+                name: {{ . | quote }}
+          {{- end }}
           ports:
             - name: grpc
               containerPort: 9101
@@ -142,12 +159,35 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /var/lib/flotilla
+      {{- if $store.claim }}
+            - name: store
+              mountPath: /store
+      {{- end }}
+      {{- if $store.caConfigMap }}
+            - name: store-ca
+              mountPath: /etc/flotilla-store
+              readOnly: true
+      {{- end }}
       {{- if include "flotilla.secure" . }}
             # Mounted as a folder, so that Kubernetes updates the files when the Secret changes.
             - name: certificates
               mountPath: /etc/flotilla
               readOnly: true
+      {{- end }}
+      {{- if or (include "flotilla.secure" .) $store.claim $store.caConfigMap }}
       volumes:
+      {{- end }}
+      {{- with $store.claim }}
+        - name: store
+          persistentVolumeClaim:
+            claimName: {{ . | quote }}
+      {{- end }}
+      {{- with $store.caConfigMap }}
+        - name: store-ca
+          configMap:
+            name: {{ . | quote }}
+      {{- end }}
+      {{- if include "flotilla.secure" . }}
         - name: certificates
           secret:
             secretName: {{ include "flotilla.tlsSecret" . | quote }}
