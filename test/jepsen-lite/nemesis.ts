@@ -32,6 +32,8 @@ export const nemesisNames: readonly string[] = [...faultNames, ...Object.keys(fa
 
 /** The pause between two faults. */
 const PAUSE_MS = { storm: [1_000, 4_000], round: [1_000, 2_000], row: [0, 500] } as const;
+/** The store must also work for a while, or the other faults would never meet an upload. */
+const STORE_PAUSE_MS = [8_000, 16_000] as const;
 
 /** Faults that run concurrently. */
 export type FaultSet = readonly FaultName[];
@@ -112,7 +114,7 @@ async function oneByOne(
   signal: AbortSignal,
 ): Promise<void> {
   const untried = [...names];
-  const [from, to] = PAUSE_MS[kind];
+  const [from, to] = kind === 'storm' && names.every((name) => STORE.includes(name)) ? STORE_PAUSE_MS : PAUSE_MS[kind];
   while (kind !== 'round' || untried.length > 0) {
     await setTimeout(world.random.between(from, to), undefined, { signal }).catch(() => {});
     if (signal.aborted) return;

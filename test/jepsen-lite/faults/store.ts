@@ -12,6 +12,8 @@ export const store = {
       await server.process.stop();
       await setTimeout(ms);
       await server.restart();
+      // SeaweedFS holds uploads back for 15 seconds after its start, which is part of the outage.
+      await server.client.putObject({ Bucket: server.Bucket, Key: 'ready', Body: Buffer.alloc(100_000) });
     },
   },
   /** Uploads that have timed out wait in the server's sockets, and may take effect afterwards. */
