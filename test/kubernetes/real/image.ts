@@ -21,7 +21,7 @@ export function loadWorkerImage(): void {
   copyToNodes(BUILT_WORKER);
 }
 
-/** Returns an image with SeaweedFS: KUBERNETES_TEST_S3_IMAGE, or the broker's with the `weed` of the PATH, which is a static program. */
+/** Returns an image with SeaweedFS: KUBERNETES_TEST_S3_IMAGE, or the broker's with the `weed` of the PATH. */
 export function loadS3Image(): string {
   const [givenS3, image] = [process.env['KUBERNETES_TEST_S3_IMAGE'], 'flotilla-test:s3'];
   if (givenS3 !== undefined) return givenS3;

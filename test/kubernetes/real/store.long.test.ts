@@ -32,7 +32,8 @@ async function startS3(place: Release): Promise<string> {
     apiVersion: 'v1',
     kind: 'Pod',
     metadata: { name: 's3', labels: { app: 's3' } },
-    spec: { securityContext, containers: [container] },
+    // The server would take the Service's variable S3_PORT for its option.
+    spec: { enableServiceLinks: false, securityContext, containers: [container] },
   });
   await place.kubectl('expose', 'pod', 's3', `--port=${PORT}`);
   await place.kubectl('wait', 'pod', 's3', '--for=condition=Ready', '--timeout=2m');
