@@ -1,5 +1,5 @@
 /** Runs CLI commands against real broker processes on this machine. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -199,6 +199,7 @@ describe('flotilla dev', () => {
         expect(readFileSync(join(data, 'broker-1', 'broker.yaml'), 'utf8')).toBe(config);
         if (round === 1) expect(await run(['topic', 'create', 'kept'], { bootstrap: `127.0.0.1:${port}` })).toMatchObject({ code: 0 });
         expect((await run(['topic', 'list'], { bootstrap: `127.0.0.1:${port}` })).out).toBe('kept\n');
+        await until(() => globSync('store/*/brokers/1.probe', { cwd: data }).length === 1);
         const first = pidOf();
         process.kill(first, 'SIGKILL');
         await until(() => !isAlive(first));
