@@ -18,7 +18,7 @@ export function balanceInput({ brokers, partitions }: Layout, only: readonly num
   checkBrokers(only ?? [], brokers);
   const isLoaded = partitions.reduce((sum, { load = 0 }) => sum + load, 0) >= leastLoad;
   return [
-    brokers.map((each) => taker(each, each.alive && each.state === 'active' && (only?.includes(each.brokerId) ?? true))),
+    brokers.map((each) => taker(each, isEligible(each) && (only?.includes(each.brokerId) ?? true))),
     partitions.map((each) => ({
       ...planned(each),
       load: isLoaded ? (each.load ?? 0) : undefined,
@@ -39,6 +39,10 @@ export function evacuationInput({ brokers, partitions }: Layout, onto: readonly 
   return [brokers.map((each) => taker(each, onto.includes(each.brokerId))), partitions.map(planned)] as const;
 }
 
+function isEligible({ alive, state, dedicatedController }: BrokerInfo): boolean {
+  return alive && state === 'active' && !dedicatedController;
+}
+
 function taker({ brokerId, rack, machine }: BrokerInfo, takes: boolean) {
   return { brokerId: brokerId as BrokerId, rack, machine, takes };
 }
@@ -52,6 +56,7 @@ function checkBrokers(wanted: readonly number[], known: readonly BrokerInfo[]): 
     const broker = known.find(({ brokerId }) => brokerId === id);
     if (broker === undefined) throw unknownBroker(id, known);
     if (!broker.alive) throw new FlotillaError('INVALID_REQUEST', `Broker ${id} is down. Start it first, or leave it out.`);
+    if (broker.dedicatedController) throw new FlotillaError('INVALID_REQUEST', `Broker ${id} is a dedicated controller. Leave it out.`);
   }
 }
 
@@ -72,14 +77,14 @@ export function brokerLoads(
     const leaders = held.filter((each) => replicasOf(each)[0] === id).length;
     return { replicas: held.length, leaders, bytes: held.reduce((sum, { bytes = 0 }) => sum + bytes, 0) };
   };
-  return brokers.map(({ brokerId: id, rack, machine, alive, state }) => ({
-    id,
-    rack,
-    machine,
-    eligible: alive && state === 'active',
+  return brokers.map((broker) => ({
+    id: broker.brokerId,
+    rack: broker.rack,
+    machine: broker.machine,
+    eligible: isEligible(broker),
     /** @deprecated Use `eligible`. */
-    takesPart: alive && state === 'active',
-    before: loadOf(id, ({ replicas }) => replicas),
-    after: loadOf(id, (each) => targets.get(nameOf(each)) ?? each.replicas),
+    takesPart: isEligible(broker),
+    before: loadOf(broker.brokerId, ({ replicas }) => replicas),
+    after: loadOf(broker.brokerId, (each) => targets.get(nameOf(each)) ?? each.replicas),
   }));
 }

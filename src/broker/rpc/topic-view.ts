@@ -38,6 +38,6 @@ export function configEntries(configs: ReadonlyMap<string, string>): ConfigEntry
 
 export function brokerToWire(broker: KnownBroker, controllerId: number): BrokerNode {
   const { brokerId, address, rack = '', machine = '', fenced, directoryId, state } = broker;
-  const controller = brokerId === controllerId;
-  return create(BrokerNodeSchema, { brokerId, address, rack, machine, alive: !fenced, directoryId, controller, state: stateToWire(state) });
+  const roles = { controller: brokerId === controllerId, dedicatedController: !broker.roles.broker };
+  return create(BrokerNodeSchema, { brokerId, address, rack, machine, alive: !fenced, directoryId, ...roles, state: stateToWire(state) });
 }

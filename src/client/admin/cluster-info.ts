@@ -13,6 +13,8 @@ export interface BrokerInfo {
   /** True while the broker's heartbeats reach the controller. */
   readonly alive: boolean;
   readonly controller: boolean;
+  /** Set if `process.roles` is only `controller`, so that it takes no replicas of partitions. */
+  readonly dedicatedController?: boolean | undefined;
   /** The state that an operator requested. See {@link Admin.changeBrokerState}. */
   readonly state: BrokerStateName;
 }
@@ -56,9 +58,18 @@ export function clusterDescription(response: DescribeClusterResponse): ClusterDe
   };
 }
 
-export function brokerInfo({ brokerId, address, rack, machine, alive, controller, state }: BrokerNode): BrokerInfo {
+export function brokerInfo({ brokerId, address, rack, machine, alive, controller, dedicatedController, state }: BrokerNode): BrokerInfo {
   const named = (Object.keys(wireStates) as BrokerStateName[]).find((name) => wireStates[name] === state);
-  return { brokerId, address, rack: rack || undefined, ...(machine !== '' && { machine }), alive, controller, state: named ?? 'active' };
+  return {
+    brokerId,
+    address,
+    rack: rack || undefined,
+    ...(machine !== '' && { machine }),
+    alive,
+    controller,
+    ...(dedicatedController && { dedicatedController }),
+    state: named ?? 'active',
+  };
 }
 
 export const wireStates = {

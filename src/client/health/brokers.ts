@@ -109,12 +109,12 @@ function wrongAddressFindings({ report }: HealthView): Finding[] {
 }
 
 /** Returns a sentence on whether other brokers can take over the replicas of those that are down, or '' if there are no such replicas. */
-function rebuilding({ report, reports, mostReplicas, replicas }: HealthView, down: number): string {
+function rebuilding({ report, reports, dataBrokers, mostReplicas, replicas }: HealthView, down: number): string {
   const affected = report.brokers.some(
     ({ brokerId, told: reported }) => reported instanceof FlotillaError && (replicas.get(brokerId) ?? 0) > 0,
   );
   if (!affected) return '';
-  const lacking = mostReplicas - byMachine(report.brokers.filter(({ brokerId }) => reports.has(brokerId))).length;
+  const lacking = mostReplicas - byMachine(dataBrokers.filter(({ brokerId }) => reports.has(brokerId))).length;
   const theirs = down === 1 ? 'its replicas' : 'their replicas';
   if (lacking <= 0) return ` Otherwise other brokers take over ${theirs} after broker.replace.after.ms.`;
   const what = report.brokers.some(({ machine }) => machine !== undefined) ? 'machine' : 'broker';
@@ -225,9 +225,7 @@ function clockFindings({ reports }: HealthView): Finding[] {
 
 /** A machine holds one replica of a partition however many brokers it runs, so only brokers on equally sized machines are compared. */
 function balanceFindings(view: HealthView): Finding[] {
-  const machines = byMachine(
-    view.report.brokers.filter(({ brokerId }) => view.reports.has(brokerId) && view.stateOf(brokerId) === 'active'),
-  );
+  const machines = byMachine(view.dataBrokers.filter(({ brokerId }) => view.reports.has(brokerId) && view.stateOf(brokerId) === 'active'));
   const sizes = new Set(machines.map(({ length }) => length));
   const idsOf = (size: number) => machines.flatMap((on) => (on.length === size ? on.map(({ brokerId }) => brokerId) : []));
   return [...sizes].flatMap((size) => unevenFindings(view, idsOf(size)));

@@ -46,12 +46,13 @@ export async function fetchClusterReport(
     });
     answered.sort((one, other) => other.report.metadataIndex - one.report.metadataIndex);
     const alive = new Map((answered[0]?.report.brokers ?? []).map((broker) => [broker.brokerId, broker.alive]));
-    const brokers = nodes.map(({ brokerId, address, rack, machine, alive: wasAlive }, at) => ({
+    const brokers = nodes.map(({ brokerId, address, rack, machine, dedicatedController, alive: wasAlive }, at) => ({
       brokerId,
       address,
       rack: rack === '' ? undefined : rack,
       machine: machine === '' ? undefined : machine,
       alive: alive.get(brokerId) ?? wasAlive,
+      ...(dedicatedController && { dedicatedController }),
       told: reported[at] as BrokerReport | FlotillaError,
     }));
     const channels = answered.map(({ address }) => cluster.channels.get(address));

@@ -95,7 +95,7 @@ function conditionFindings({ conditions: tallies, notPreferred }: HealthView): F
 }
 
 /** Reported by topic, because no returning broker would help. It concerns recovered partitions, and those that an older release leads. */
-function unwritableFindings({ unwritable, report }: HealthView): Finding[] {
+function unwritableFindings({ unwritable, dataBrokers }: HealthView): Finding[] {
   const [first] = unwritable;
   if (first === undefined) return [];
   const [topic, { replicas, minInsync }] = first;
@@ -105,7 +105,7 @@ function unwritableFindings({ unwritable, report }: HealthView): Finding[] {
   const message = `${many(count, 'topic')} cannot accept records, because min.insync.replicas is higher than ${count === 1 ? 'its' : 'their'} number of replicas.`;
   const lower = `\`flotilla config set topic/${topic} min.insync.replicas=${replicas}\``;
   const remedy =
-    byMachine(report.brokers).length < minInsync
+    byMachine(dataBrokers).length < minInsync
       ? `Run ${lower}.`
       : `Run \`flotilla topic alter ${topic} --replicas ${minInsync}\`, or ${lower}.`;
   return [{ kind: 'unwritable', severity: 'unavailable', message, remedy, count, named }];

@@ -2,6 +2,7 @@
 import { compareBySharedDomains, type Domains, domainsOf, sharedDomainCount } from '../../base/failure-domains.ts';
 import { many } from '../../base/format-value.ts';
 import { type Finding, finding, Tally } from './findings.ts';
+import type { BrokerAnswer } from './reports.ts';
 import type { HealthView } from './view.ts';
 
 interface Broker extends Domains {
@@ -20,11 +21,11 @@ interface Crowding {
 export function machineFindings(view: HealthView): Finding[] {
   const { brokers: all } = view.report;
   if (all.every(({ machine }) => machine === undefined)) return [];
-  const brokers = all.map((broker) => {
+  const placed = (broker: BrokerAnswer): Broker => {
     const { brokerId, machine: name, alive } = broker;
     return { ...domainsOf(broker), brokerId, name, takes: alive && view.stateOf(brokerId) === 'active' };
-  });
-  return [...partitionFindings(view, brokers), ...quorumFindings(view, brokers)];
+  };
+  return [...partitionFindings(view, view.dataBrokers.map(placed)), ...quorumFindings(view, all.map(placed))];
 }
 
 function partitionFindings({ report }: HealthView, brokers: readonly Broker[]): Finding[] {

@@ -4,7 +4,7 @@ import { many } from '../../base/format-value.ts';
 import { type Finding, finding, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
-export function replicaCountFindings({ report, reports, unwritable }: HealthView): Finding[] {
+export function replicaCountFindings({ report, reports, dataBrokers, unwritable }: HealthView): Finding[] {
   const targets = new Map(report.moves.map(({ topic, partition, target }) => [`${topic}/${partition}`, target.length]));
   const minInsyncOf = new Map([...reports.values()].flatMap(({ minInsyncReplicas = [] }) => [...minInsyncReplicas]));
   const [pairs, short] = [new Tally(), new Tally()];
@@ -15,7 +15,7 @@ export function replicaCountFindings({ report, reports, unwritable }: HealthView
     if (least < minInsync && !unwritable.has(name)) short.add(() => `${name} (${many(least, 'replica')} of ${minInsync})`);
   }
   const have = (count: number) => `${many(count, 'topic')} ${count === 1 ? 'has' : 'have'}`;
-  const machine = byMachine(report.brokers).length < 3 ? 'Add a third machine, and run' : 'Run';
+  const machine = byMachine(dataBrokers).length < 3 ? 'Add a third machine, and run' : 'Run';
   return [
     ...finding(
       'two-replicas',

@@ -165,6 +165,8 @@ export interface BrokerReportResult {
   readonly machine?: string | undefined;
   /** True if the broker's heartbeats reach the controller, according to the newest metadata that any broker reported. */
   readonly alive: boolean;
+  /** Set if `process.roles` is only `controller`, so that it takes no replicas of partitions. */
+  readonly dedicatedController?: boolean | undefined;
   /** An error if the broker did not respond. */
   readonly report: BrokerReport | FlotillaError;
   /** @deprecated Use `report`. */

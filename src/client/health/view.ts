@@ -65,6 +65,11 @@ export class HealthView {
     }
   }
 
+  /** All brokers but the dedicated controllers. */
+  get dataBrokers(): BrokerAnswer[] {
+    return this.report.brokers.filter(({ dedicatedController }) => !dedicatedController);
+  }
+
   get controllerId(): number | undefined {
     // `metadata` is undefined if only releases without the Health call responded. They report the quorum's leader, but not its voters.
     if (this.metadata !== undefined) return this.metadata.leader || undefined;

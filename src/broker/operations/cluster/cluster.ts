@@ -31,7 +31,8 @@ export interface ClusterDescription {
   readonly index: number;
 }
 
-export interface KnownBroker extends Pick<BrokerRegistration, 'brokerId' | 'rack' | 'machine' | 'fenced' | 'directoryId' | 'state'> {
+export interface KnownBroker
+  extends Pick<BrokerRegistration, 'brokerId' | 'rack' | 'machine' | 'fenced' | 'directoryId' | 'state' | 'roles'> {
   /** The address on the caller's listener. Empty if there is none. */
   readonly address: string;
 }
@@ -63,6 +64,7 @@ export function knownBrokers({ brokers }: Pick<MetadataImage, 'brokers'>, listen
     fenced,
     directoryId,
     state,
+    roles,
   }));
 }
 

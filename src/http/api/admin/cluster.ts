@@ -15,6 +15,7 @@ const broker = { brokerId: v.number(), address: v.string(), rack: s.maybeString,
 export const brokerInfo = v.object({
   ...broker,
   alive: s.noted(v.boolean(), 'True if its heartbeats reach the controller.'),
+  dedicatedController: s.noted(v.optional(v.boolean()), 'Set if `process.roles` is only `controller`.'),
   state: brokerState,
 });
 export const brokerList = v.object({ brokers: v.array(brokerInfo) });
