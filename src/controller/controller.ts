@@ -10,6 +10,7 @@ import { FEATURE_LEVEL, OPERATIONS_LEVEL } from '../metadata/feature-levels.ts';
 import type { BrokerRegistration, MetadataDelta, MetadataImage, TopicImage } from '../metadata/image.ts';
 import { metadataMachine } from '../metadata/machine.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
+import { ADOPTED_CLUSTERS } from '../metadata/restores.ts';
 import type { MetadataStore } from '../metadata/view.ts';
 import { StateMachineRuntime } from '../rsm/runtime.ts';
 import type { Operation, StateMachineReplica } from '../rsm/types.ts';
@@ -428,13 +429,17 @@ export class QuorumController implements Controller {
     void this.#decide('record the cluster', (image) => ({ records: this.#quorumRecords(image), response: undefined }));
   }
 
-  #quorumRecords({ clusterId, controllers, featureLevel }: MetadataImage): MetadataRecord[] {
+  #quorumRecords({ clusterId, controllers, featureLevel, brokerConfigs }: MetadataImage): MetadataRecord[] {
     const { cluster } = this.#options;
     const records: MetadataRecord[] = [];
     if (clusterId === undefined) {
       const nextReplicaId = Math.max(0, ...cluster.voters.map((voter) => voter.replicaId)) + 1;
       records.push({ type: 'featureLevel', level: FEATURE_LEVEL }, { type: 'clusterFormed', clusterId: cluster.clusterId, nextReplicaId });
-    } else if (clusterId !== cluster.clusterId) records.push({ type: 'clusterSeparated', clusterId: cluster.clusterId });
+    } else if (clusterId !== cluster.clusterId) {
+      records.push({ type: 'clusterSeparated', clusterId: cluster.clusterId });
+      for (const [brokerId, configs] of brokerConfigs)
+        if (configs.has(ADOPTED_CLUSTERS)) records.push({ type: 'brokerConfig', brokerId, key: ADOPTED_CLUSTERS, value: undefined });
+    }
     if (controllers !== undefined || (clusterId !== undefined && featureLevel < OPERATIONS_LEVEL)) return records;
     const { voters } = must(this.#replica, 'active without a replica').configuration;
     return [...records, { type: 'setControllers', replicas: voters }];

@@ -19,6 +19,9 @@ import type { ClusterId, TopicId } from '../base/ids.ts';
 import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
 import { PersistentMap } from './persistent-map.ts';
 
+/** No copy of a cluster gets this setting. With it, a drill would delete the objects that production has adopted. */
+export const ADOPTED_CLUSTERS = 'flotilla.remote.storage.adopted.clusters';
+
 /** A folder with objects of one topic. */
 export interface TopicFolder {
   /** The store's URL, or empty for the cluster's own. */

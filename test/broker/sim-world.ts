@@ -81,7 +81,8 @@ export class SimWorld implements AsyncDisposable {
   }
 
   async createTopic(name: string, configs: Readonly<Record<string, string>> = {}): Promise<Topic> {
-    const { topicId } = await this.settle(this.client.admin.createTopic({ name, partitions: 1, replicas: 3, configs }));
+    const replicas = Math.min(3, this.cluster.machines.length);
+    const { topicId } = await this.settle(this.client.admin.createTopic({ name, partitions: 1, replicas, configs }));
     return { name, topicId: Uint8Array.from(Buffer.from(topicId, 'hex')) };
   }
 
@@ -140,7 +141,7 @@ export class SimWorld implements AsyncDisposable {
   /** Checks that no broker failed. Every test ends with this. */
   assertAllUp(): void {
     expect(this.cluster.failures).toEqual([]);
-    expect(this.cluster.machines.map(({ id }) => this.cluster.isUp(id))).toEqual([true, true, true]);
+    expect(this.cluster.machines.filter(({ isUp }) => !isUp).map(({ id }) => id)).toEqual([]);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -9,6 +9,7 @@ import type { CreateTopic } from '../../src/controller/types.ts';
 import { encodeImage } from '../../src/metadata/checkpoint.ts';
 import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
 import type { BrokerState } from '../../src/metadata/image.ts';
+import { ADOPTED_CLUSTERS } from '../../src/metadata/restores.ts';
 import { FakeGroup, ManualEnvironment, neverAborted, outcome, settled } from '../rsm/fakes.ts';
 import { cluster, clusterId, directory, Node } from './nodes.ts';
 
@@ -227,8 +228,10 @@ describe('QuorumController', () => {
     expect(moved.identified).toEqual([]);
   });
 
-  test('the first leader of a copy records its own cluster id and keeps the feature level', async () => {
+  test('the first leader of a copy records its own cluster id, keeps the feature level and adopts no objects', async () => {
     const original = await cluster(2);
+    const adoption = { type: 'brokerConfig', brokerId: undefined, key: ADOPTED_CLUSTERS, value: 'a'.repeat(32) } as const;
+    await original.controller.commit(() => [adoption], new AbortController().signal);
     const copyId = 'b'.repeat(32) as ClusterId;
     const copy = new Node(original.replica.group, 1);
     for (const [key, value] of original.store.map) copy.store.map.set(key, value);
@@ -236,7 +239,8 @@ describe('QuorumController', () => {
     original.replica.group.elect(copy.replica);
     await settled();
     expect(copy.metadata.image).toMatchObject({ clusterId: copyId, featureLevel: FEATURE_LEVEL, brokers: original.metadata.image.brokers });
-    const { index } = copy.metadata.image;
+    const { index, brokerConfigs } = copy.metadata.image;
+    expect(brokerConfigs.get(undefined)?.get(ADOPTED_CLUSTERS)).toBeUndefined();
 
     // The original still runs at the broker's address in the metadata, with the same directory id.
     const identity = { brokerId: 2 as BrokerId, directoryId: directory(2), incarnation: 1 };

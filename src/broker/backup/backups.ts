@@ -7,6 +7,7 @@ import { TIERS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { Replica } from '../../raft/types.ts';
 import { isBeingRestored } from '../partition/seeding.ts';
 import { DELAY_PRECISION } from '../remote/horizon.ts';
+import type { RemoteStorage } from '../remote/remote-storage.ts';
 import { within } from '../time/deadline.ts';
 import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
@@ -25,7 +26,7 @@ const EXPIRY_RETRY_MS = 600_000;
 /** A round begins early by this share of the interval, and by twice the last round's time. Rounds are also at least this far apart. */
 const MARGIN = 0.1;
 
-export interface BackupsOptions extends Omit<BackupContext, 'signal'> {
+export interface BackupsOptions extends Omit<BackupContext, 'signal'>, Pick<RemoteStorage, 'horizon'> {
   readonly clock: Pick<TrustedClock, 'nowMs'>;
   /** The metadata's replica, while this broker is the active controller. */
   readonly leading: () => Pick<Replica, 'leadership' | 'readIndex'> | undefined;
@@ -187,13 +188,13 @@ export class Backups {
   }
 
   async #expireIfDue(): Promise<void> {
-    const { leading, metadata, environment, clock, config, log, failureOf } = this.#options;
+    const { leading, metadata, environment, clock, horizon, config, log, failureOf } = this.#options;
     const regularMs = config().deleteDelayMs * DELAY_PRECISION;
     const waitMs = this.#expiryFailure === undefined ? regularMs : Math.min(regularMs, EXPIRY_RETRY_MS);
     if (leading() === undefined || metadata.image.featureLevel < TIERS_LEVEL || environment.monotonicMs() - this.#expiredMs < waitMs)
       return;
     const nowMs = clock.nowMs();
-    if (nowMs === undefined) return;
+    if (nowMs === undefined || !horizon.isSoleWriter) return;
     try {
       await this.#confirm();
       const deleted = await expireBackups(this.#context, nowMs);

@@ -18,6 +18,8 @@ export interface HorizonOptions {
 }
 
 export class DeletionHorizon {
+  /** Set by the probe, once it has found no copy of this cluster in the store. Until then, nothing may be deleted. */
+  isSoleWriter = false;
   readonly #options: HorizonOptions;
   #oldestBackup: { readonly timeMs: number; readonly askedMs: number } | undefined;
 
@@ -36,7 +38,7 @@ export class DeletionHorizon {
     const { environment, clock, config } = this.#options;
     const { deleteDelayMs } = config();
     const [nowMs, askedMs, marginMs] = [clock.nowMs(), environment.monotonicMs(), deleteDelayMs * DELAY_PRECISION];
-    if (nowMs === undefined || nowMs - atMs < deleteDelayMs) return false;
+    if (!this.isSoleWriter || nowMs === undefined || nowMs - atMs < deleteDelayMs) return false;
     if (this.#oldestBackup === undefined || askedMs - this.#oldestBackup.askedMs >= marginMs)
       this.#oldestBackup = { timeMs: await this.#oldestBackupMs(signal), askedMs };
     return atMs + marginMs < this.#oldestBackup.timeMs;

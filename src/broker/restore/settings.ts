@@ -3,6 +3,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import { many } from '../../base/format-value.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { MetadataRecord } from '../../metadata/records.ts';
+import { ADOPTED_CLUSTERS } from '../../metadata/restores.ts';
 import type { SecurityImage } from '../../metadata/security.ts';
 import { applySecurityRecord } from '../../metadata/security-apply.ts';
 import { recordsOf } from '../../metadata/security-checkpoint.ts';
@@ -13,9 +14,6 @@ import { formatCredential } from '../../security/credential.ts';
 import type { BrokerConfig } from '../config/config.ts';
 import { validateDynamicConfig } from '../config/dynamic-config.ts';
 import { borrowed } from './topics.ts';
-
-/** With it, a drill would delete the objects that production has adopted. */
-const ADOPTED_CLUSTERS = 'flotilla.remote.storage.adopted.clusters';
 
 /** Who asks for the restore. */
 export interface Operator {

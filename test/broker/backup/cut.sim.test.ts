@@ -97,13 +97,15 @@ function duringHold(fault: () => void): void {
 it('lets transactions go on when the controller freezes during the hold, and drops that cut', async () => {
   const { transactional, controller, ...rest } = await skewed('late');
   await using world = rest.world;
+  // The client learns where the leaders have moved. Otherwise it may wait for the frozen broker, whatever the hold does.
+  await world.sim.settle(transactional.transaction((tx) => tx.send('early', { value: 'u' })));
   const frozen = Promise.withResolvers<void>();
   duringHold(() => frozen.resolve(world.sim.cluster.pause(controller, 8_000)));
   const made = world.admin.createBackup();
   await world.sim.settle(frozen.promise);
   const committing = transactional.transaction((tx) => tx.send('early', { value: 'v' }));
   await world.sim.settle(committing, HOLD_MS + 200);
-  expect(await world.values(await world.open((await world.sim.settle(made)).id), 'early')).toEqual(['v']);
+  expect(await world.values(await world.open((await world.sim.settle(made)).id), 'early')).toEqual(['u', 'v']);
 });
 
 it.each(['a new topic', 'a new coordinator'])('cuts again after %s during the hold', async (change) => {
