@@ -87,6 +87,8 @@ export class BucketObserver {
     if (shape.backupIntervalMs === 0 || this.remains !== undefined) return;
     this.#samples.push({ atMs: cluster.time.nowMs, ends: ends() });
     for (const { name, log } of this.#replicas()) this.#starts.set(name, Math.max(log.logStartOffset, this.#starts.get(name) ?? 0));
+    // Such backups are rare, so the first one is taken.
+    if (this.#backup?.isStale) this.keepRemains();
   }
 
   /** Copies the bucket, unless that is done or it has no backup yet. */
