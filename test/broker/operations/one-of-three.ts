@@ -40,7 +40,7 @@ export function oneOfThree(leaders: readonly number[], here: readonly LedHere[] 
   const find = (_: unknown, number: number) => {
     const found = here.find(({ partition }) => partition === number);
     if (found === undefined) throw new FlotillaError('NOT_LEADER_OR_FOLLOWER', 'not here');
-    return { topic: 'orders', isLeader: true, ...found };
+    return { topic: 'orders', isLeader: true, log: {}, ...found };
   };
   const get = (topic: unknown, number: number) => (here.some(({ partition }) => partition === number) ? find(topic, number) : undefined);
   const partitions = { ...context.partitions, find, get, newerLeader: () => undefined };
