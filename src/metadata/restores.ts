@@ -9,7 +9,7 @@
  *
  *   restore    string origin, uuid clusterId, string backupId, varint atMs, varint firstProducerId
  *   source     restore, uuid topicId, string name, varint partitions, folders
- *   tombstone  uuid topicId, string name, varint atMs, u8 isPurging, folders
+ *   tombstone  uuid topicId, string name, varint atMs, u8 flags (1 isPurging, 2 hasSource), folders, [source]
  *   folders    varint count, for each: string origin, string path
  *
  * In a checkpoint, each topic ends with u8 hasSource, [source]. The image ends with u8 present, [the body of clusterRestore],
@@ -18,6 +18,9 @@
 import type { ClusterId, TopicId } from '../base/ids.ts';
 import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
 import { PersistentMap } from './persistent-map.ts';
+
+const IS_PURGING = 1;
+const HAS_SOURCE = 2;
 
 /** No copy of a cluster gets this setting. With it, a drill would delete the objects that production has adopted. */
 export const ADOPTED_CLUSTERS = 'flotilla.remote.storage.adopted.clusters';
@@ -64,7 +67,10 @@ export interface Tombstone {
   readonly atMs: number;
   /** Set before the first object is deleted. The topic can then no longer be restored. */
   readonly isPurging: boolean;
+  /** The topic's own comes first. */
   readonly folders: readonly TopicFolder[];
+  /** Set if the topic had been restored. No later backup may have it yet. */
+  readonly source?: TopicSource;
 }
 
 export interface RestoresImage {
@@ -154,12 +160,16 @@ function readClusterRestore(r: ByteReader): ClusterRestore {
   return { ...readRestore(r), isCopied: r.u8() === 1 };
 }
 
-function writeTombstone(w: ByteWriter, { topicId, name, atMs, isPurging, folders }: Tombstone): void {
-  writeFolders(w.uuid(topicId).string(name).varint(atMs).u8(Number(isPurging)), folders);
+function writeTombstone(w: ByteWriter, { topicId, name, atMs, isPurging, folders, source }: Tombstone): void {
+  const flags = (isPurging ? IS_PURGING : 0) | (source === undefined ? 0 : HAS_SOURCE);
+  writeFolders(w.uuid(topicId).string(name).varint(atMs).u8(flags), folders);
+  if (source !== undefined) writeSource(w, source);
 }
 
 function readTombstone(r: ByteReader): Tombstone {
-  return { topicId: r.uuid() as TopicId, name: r.string(), atMs: r.varint(), isPurging: r.u8() === 1, folders: readFolders(r) };
+  const [topicId, name, atMs, flags, folders] = [r.uuid() as TopicId, r.string(), r.varint(), r.u8(), readFolders(r)];
+  const tombstone = { topicId, name, atMs, isPurging: (flags & IS_PURGING) !== 0, folders };
+  return (flags & HAS_SOURCE) === 0 ? tombstone : { ...tombstone, source: readSource(r) };
 }
 
 function writeFolders(w: ByteWriter, folders: readonly TopicFolder[]): void {

@@ -28,7 +28,16 @@ const records: readonly MetadataRecord[] = [
   { type: 'removeTombstone', deletedTopicId: idOf('4') },
 ];
 
+const deletedAgain: readonly MetadataRecord[] = [{ type: 'setTombstone', tombstone: { ...tombstone, source } }];
+
 export const restoreFormats: readonly Format[] = [
+  {
+    name: 'metadata-tombstone-source-v0',
+    write: () => encodeRecords(metadataCodec, deletedAgain),
+    read: (bytes) => decodeRecords(metadataCodec, bytes),
+    says: deletedAgain,
+    uncovered: 'all',
+  },
   {
     name: 'metadata-restores-v0',
     write: () => encodeRecords(metadataCodec, records),

@@ -1,5 +1,6 @@
 /** Chooses the backup to restore. Errors: RESOURCE_NOT_FOUND, INVALID_REQUEST, INVALID_CONFIG (the URL), those of Bucket. */
 
+import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { many, quoted } from '../../base/format-value.ts';
 import type { ClusterId } from '../../base/ids.ts';
@@ -8,9 +9,9 @@ import { parseStoreUrl } from '../../base/store-url.ts';
 import type { BackupName, Tombstone } from '../../metadata/restores.ts';
 import { listBackups, listClusters, readRoot } from '../backup/stored.ts';
 import type { Bucket } from '../remote/bucket.ts';
-import { backupKey, backupTimeOf } from '../remote/keys.ts';
+import { backupKey, backupTimeOf, clusterOf } from '../remote/keys.ts';
 import type { RemoteStorage } from '../remote/remote-storage.ts';
-import type { Source, Sources } from './sources.ts';
+import type { Sources } from './sources.ts';
 
 /** The cut of a backup that began just before a deletion may have missed the topic, and controllers' clocks differ. */
 const MAX_TRIED_BACKUPS = 3;
@@ -71,16 +72,27 @@ async function newestText(bucket: Bucket, clusterId: ClusterId, signal: AbortSig
   }
 }
 
-/** Opens the newest backup that has the deleted topic. */
-export async function backupBefore(sources: Sources, { topicId, name, atMs }: Tombstone, signal: AbortSignal): Promise<Source> {
-  const { buckets, clusterId, config } = sources.remote;
-  const ids = await listBackups(buckets.own, clusterId, signal);
+/**
+ * Finds the newest backup that has the deleted topic, and the topic's id there. It is one of the cluster that deleted it, which this one
+ * may be restored from, or else the one that the topic itself was restored from.
+ */
+export async function backupBefore(
+  sources: Sources,
+  { topicId, name, atMs, folders, source }: Tombstone,
+  signal: AbortSignal,
+): Promise<BackupName & Pick<Tombstone, 'topicId'>> {
+  const { buckets, config } = sources.remote;
+  const { origin, path } = must(folders[0], 'a tombstone names its own folder first');
+  const clusterId = clusterOf(path) as ClusterId;
+  const ids = await listBackups(buckets.at(origin), clusterId, signal);
   const earlier = ids.filter((id) => (backupTimeOf(backupKey(clusterId, id)) ?? 0) <= atMs).length;
   // The next backup comes first, in case its controller's clock was ahead.
   for (const backupId of ids.slice(Math.max(0, earlier + 1 - MAX_TRIED_BACKUPS), earlier + 1).toReversed()) {
-    const source = await sources.open({ origin: '', clusterId, backupId }, signal);
-    if (source.backup.image.topics.has(topicId)) return source;
+    const found = { origin, clusterId, backupId, topicId };
+    if ((await sources.open(found, signal)).backup.image.topics.has(topicId)) return found;
   }
+  if (source !== undefined && (await listBackups(buckets.at(source.origin), source.clusterId, signal)).includes(source.backupId))
+    return { origin: source.origin, clusterId: source.clusterId, backupId: source.backupId, topicId: source.topicId };
   const reason =
     config().backupIntervalMs === 0
       ? 'Backups are off. Set flotilla.backup.interval.ms to be able to restore topics.'

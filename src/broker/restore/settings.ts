@@ -48,7 +48,8 @@ export function planSettings(
     for (const [context, lastId] of [...lastIds].toReversed()) records.push({ type: 'schemaIds', registryTopicId, context, lastId });
   }
   for (const deleted of stored.tombstones?.values() ?? []) {
-    const tombstone = { ...deleted, folders: borrowed(deleted.folders, origin) };
+    const source = deleted.source && { ...deleted.source, origin: deleted.source.origin || origin };
+    const tombstone = { ...deleted, folders: borrowed(deleted.folders, origin), ...(source && { source }) };
     if (!image.tombstones?.has(deleted.topicId)) records.push({ type: 'setTombstone', tombstone });
   }
   return { records, notes: [...cluster.notes, ...security.notes] };

@@ -25,8 +25,13 @@ export function foldersOf({ clusterId }: MetadataImage, { topicId, source }: Top
 /** The records that go with the deletion of a topic, in a cluster that has a store. */
 export function tombstoneRecords(image: MetadataImage, topic: TopicImage, atMs: number): MetadataRecord[] {
   if (image.featureLevel < TIERS_LEVEL) return [];
-  const { topicId, name } = topic;
-  return [{ type: 'setTombstone', tombstone: { topicId, name, atMs, isPurging: false, folders: foldersOf(image, topic) } }];
+  const { topicId, name, source } = topic;
+  return [
+    {
+      type: 'setTombstone',
+      tombstone: { topicId, name, atMs, isPurging: false, folders: foldersOf(image, topic), ...(source && { source }) },
+    },
+  ];
 }
 
 export interface SweepOptions extends RemoteStorage {

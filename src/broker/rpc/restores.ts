@@ -1,7 +1,7 @@
 /** The services Restores and RestorePeers. */
 import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
-import { type BrokerId, topicIdFromBytes, topicIdToBytes } from '../../base/ids.ts';
+import { type BrokerId, type ClusterId, topicIdFromBytes, topicIdToBytes } from '../../base/ids.ts';
 import { RemoteStorageError } from '../../base/object-store.ts';
 import type { RestoreReport } from '../../contracts/restore.ts';
 import {
@@ -45,9 +45,10 @@ export function restoreHandlers(given: Omit<RestoreContext, 'carryAt'>, others: 
     operationHandler(broker, RestorePeers.method.decideRestore, (request, call) =>
       limited(context, call, (limits) => decide(context, request, limits)),
     ),
-    operationHandler(broker, RestorePeers.method.carryOffsets, async ({ partition, backupId, topicId, newTopicId, newName }, call) => {
+    operationHandler(broker, RestorePeers.method.carryOffsets, async (wire, call) => {
+      const { partition, origin, clusterId, backupId, topicId, newTopicId, newName } = wire;
       const to = { topicId: topicIdFromBytes(newTopicId), name: newName };
-      const request = { partition, backupId, topicId: topicIdFromBytes(topicId), to };
+      const request = { partition, origin, clusterId: clusterId as ClusterId, backupId, topicId: topicIdFromBytes(topicId), to };
       await limited(context, call, (limits) => carryOffsets(context, request, limits));
       return {};
     }),

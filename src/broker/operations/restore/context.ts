@@ -4,6 +4,7 @@ import type { BrokerId, TopicId } from '../../../base/ids.ts';
 import type { QuorumController } from '../../../controller/controller.ts';
 import { checkLevel } from '../../../controller/operations.ts';
 import { TIERS_LEVEL } from '../../../metadata/feature-levels.ts';
+import type { BackupName } from '../../../metadata/restores.ts';
 import type { GroupCoordinators } from '../../groups/coordinators.ts';
 import type { TopicNaming } from '../../restore/coordinators.ts';
 import type { Sources } from '../../restore/sources.ts';
@@ -11,9 +12,8 @@ import type { BrokerOperations } from '../broker-operations.ts';
 import type { CallLimits } from '../call.ts';
 
 /** Asks one coordinator to give its groups their offsets in a deleted topic. */
-export interface CarryOffsets {
+export interface CarryOffsets extends BackupName {
   readonly partition: number;
-  readonly backupId: string;
   readonly topicId: TopicId;
   readonly to: TopicNaming;
 }

@@ -1,4 +1,4 @@
-/** Brings a deleted topic back from this cluster's own backup, on the controller. A second call resumes it. */
+/** Brings a deleted topic back from a backup, on the controller. A second call resumes it. */
 import { must } from '../../../base/assert.ts';
 import { concurrently } from '../../../base/concurrently.ts';
 import { FlotillaError } from '../../../base/errors.ts';
@@ -35,36 +35,43 @@ export interface RestoreTopic {
 export async function restoreTopic(context: RestoreContext, request: RestoreTopic, limits: CallLimits): Promise<RestoreReport> {
   const { sources } = context;
   const { metadata, log } = context.operations.broker;
-  const { clusterId } = sources.remote;
   const { signal } = limits;
   const name = newNameOf(request);
   const controller = await currentController(context, signal);
   const existing = imageOfTopic(metadata.image, name);
   const source = existing?.source;
-  if (existing !== undefined && source?.clusterId === clusterId && isWanted(source, request))
+  if (existing !== undefined && source !== undefined && source.topicId !== existing.topicId && isWanted(source, request))
     return topicReport((await sources.open(source, signal)).backup, metadata.image, source.topicId, existing, []);
   const [tombstone, ...earlier] = tombstonesFor(metadata.image, request);
   if (existing !== undefined)
     throw new FlotillaError('TOPIC_ALREADY_EXISTS', `A topic ${name} exists. Restore the deleted one under another name, with --as.`);
   if (earlier.length > 0) throw ambiguous([tombstone, ...earlier]);
   const { topicId, folders } = tombstone;
-  const { backup } = await backupBefore(sources, tombstone, signal);
-  // The same for each attempt, because the offsets are stored under it first. Both halves are random.
-  const to = { name, topicId: (topicId.slice(0, 16) + backup.id.slice(-16)) as TopicId };
+  const from = await backupBefore(sources, tombstone, signal);
+  const { backup } = await sources.open(from, signal);
+  const to = { name, topicId: newIdOf(tombstone, backup.id) };
   if (!request.validateOnly) {
-    await carryAll(context, { backupId: backup.id, topicId, to }, limits);
+    await carryAll(context, { ...from, to }, limits);
     await controller.commit((image, atMs) => {
       if (image.topicIds.get(name) === to.topicId) return [];
       tombstonesFor(image, { ...request, topicId });
       refuseExisting(image, name);
-      const restore = { origin: '', clusterId, backupId: backup.id, atMs, firstProducerId: image.nextProducerId, folders };
-      const stored = must(backup.image.topics.get(topicId), 'the backup has the topic');
+      const restore = { ...from, atMs, firstProducerId: image.nextProducerId, folders };
+      const stored = must(backup.image.topics.get(from.topicId), 'the backup has the topic');
       return [{ type: 'removeTombstone', deletedTopicId: topicId }, ...topicRecords(image, stored, to, restore)];
     }, signal);
     log.info('topic.restored', { topic: name, from: request.name, backup: backup.id });
   }
-  const note = `What was written between the backup and the deletion, at ${timeText(tombstone.atMs)}, is not restored.`;
-  return topicReport(backup, metadata.image, topicId, to, [note]);
+  return topicReport(backup, metadata.image, from.topicId, to, [
+    `What was written between the backup and the deletion, at ${timeText(tombstone.atMs)}, is not restored.`,
+    'Groups read again what they had read in that time, so a stream or query may count those records twice.',
+  ]);
+}
+
+/** It is the same for each attempt, because the offsets are stored under it first. The time tells two restores of one backup apart. */
+function newIdOf({ topicId, atMs }: Tombstone, backupId: string): TopicId {
+  const mixed = BigInt(`0x${backupId.slice(-16)}`) ^ BigInt(atMs);
+  return (topicId.slice(0, 16) + mixed.toString(16).padStart(16, '0')) as TopicId;
 }
 
 function newNameOf({ name, newName }: RestoreTopic): string {
@@ -85,7 +92,8 @@ function tombstonesFor({ tombstones, topics }: MetadataImage, request: RestoreTo
   const found = [...(tombstones?.values() ?? [])].filter((tombstone) => isWanted(tombstone, request) && !tombstone.isPurging);
   const [newest, ...earlier] = found.sort((a, b) => b.atMs - a.atMs);
   if (newest !== undefined) return [newest, ...earlier];
-  const heir = [...topics.values()].find(
+  const renamed = [...(tombstones?.values() ?? [])].filter(({ name }) => name !== request.name);
+  const heir = [...topics.values(), ...renamed].find(
     ({ topicId, source }) => source !== undefined && source.topicId !== topicId && isWanted(source, request),
   );
   const reason =
@@ -124,12 +132,12 @@ function carryAll(context: RestoreContext, request: Omit<CarryOffsets, 'partitio
 /** Errors: NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, INVALID_REQUEST, those of Bucket. */
 export async function carryOffsets(
   context: RestoreContext,
-  { partition, backupId, topicId, to }: CarryOffsets,
+  { partition, origin, clusterId, backupId, topicId, to }: CarryOffsets,
   { signal }: CallLimits,
 ): Promise<void> {
   const { sources, coordinators, operations } = context;
   const coordinator = coordinators.at(partition);
-  const source = await sources.open({ origin: '', clusterId: sources.remote.clusterId, backupId }, signal);
+  const source = await sources.open({ origin, clusterId, backupId }, signal);
   const { topics, topicIds } = source.backup.image;
   const [from, offsetsId] = [topics.get(topicId), topicIds.get(OFFSETS_TOPIC)];
   if (from === undefined) throw new FlotillaError('INVALID_REQUEST', `Backup ${backupId} has no topic with the id ${topicId}.`);
