@@ -150,6 +150,11 @@ export class Consumer<Received = ConsumerRecord> implements AsyncIterable<Receiv
     return this.#find(topic, partition).highWatermark;
   }
 
+  /** @internal Makes the iteration throw STORAGE_ERROR once a partition has failed for this long. It is for reads that somebody awaits. */
+  limitStorageErrors(ms: number): void {
+    this.#fetcher.maxStorageErrorMs = ms;
+  }
+
   /** @internal The number of bytes that were received but not yet read. */
   get unreadBytes(): number {
     return this.#fetcher.unreadBytes;

@@ -61,7 +61,7 @@ export interface FetchOptions {
 }
 
 export interface FetcherOptions extends FetchOptions {
-  /** If true, a missing topic is not an error, because another component decides which partitions are read. */
+  /** If true, a topic that is missing or was created again is not an error, because another component decides which partitions are read. */
   readonly awaitTopics?: boolean | undefined;
   /** If true, the metadata is refreshed as soon as a topic gets more partitions. */
   readonly watchTopics?: boolean | undefined;
@@ -108,6 +108,8 @@ export class OffsetOutOfRangeError extends FlotillaError {
   readonly end: number;
   /** Where to seek, so as to miss no record that still exists. */
   readonly resumeAt: number;
+  /** Whether the topic was deleted, and created again or restored. */
+  readonly isRecreated: boolean;
   constructor(partition: FetchedPartition, start: number, end: number, how: OutOfRange = {}) {
     const { topic, position } = partition;
     const what =
@@ -123,6 +125,7 @@ export class OffsetOutOfRangeError extends FlotillaError {
     this.start = start;
     this.end = end;
     this.resumeAt = Math.max(start, how.lostFrom ?? 0);
+    this.isRecreated = how.recreated === true;
   }
 }
 
@@ -133,6 +136,8 @@ export class OffsetOutOfRangeError extends FlotillaError {
 export class Fetcher implements FetchStreamOwner {
   readonly buffer: FetchBuffer;
   readonly positions: Positions;
+  /** For how long a partition is retried whose records the brokers cannot read. */
+  maxStorageErrorMs = Number.POSITIVE_INFINITY;
   readonly #cluster: Cluster;
   readonly #options: FetcherOptions;
   readonly #partitions = new Set<FetchedPartition>();
@@ -385,7 +390,9 @@ export class Fetcher implements FetchStreamOwner {
 
   #failed(partition: FetchedPartition, error: unknown): void {
     partition.attempt++;
-    if (this.#isWanted(partition)) this.#waits.failed(partition, error);
+    if (!this.#isWanted(partition)) return;
+    const forMs = this.#waits.failed(partition, error);
+    if (forMs >= this.maxStorageErrorMs && error instanceof FlotillaError && error.code === 'STORAGE_ERROR') this.fail(error);
   }
 
   async #outOfRange(partition: FetchedPartition, how: OutOfRange): Promise<void> {
@@ -498,6 +505,9 @@ export class Fetcher implements FetchStreamOwner {
       if (refresh || isOther) await metadata.refresh();
       const topic = await metadata.topic(partition.topic, this.#closing.signal);
       if (!this.#isWanted(partition)) return;
+      // The group will assign the new topic, with the offsets that it has there if the topic was restored.
+      if (topic.id !== partition.id && this.#options.awaitTopics)
+        throw new FlotillaError('UNKNOWN_TOPIC_ID', `${topic.name} was created again, and is not assigned yet.`);
       if (topic.partitions[partition.partition] === undefined) throw noSuchPartition(topic, partition.partition);
       if (topic.id !== partition.id) {
         partition.adopt(topic);

@@ -23,8 +23,8 @@ export class LongWaits<Key> {
     this.#what = what;
   }
 
-  /** Records a failed attempt. `beganMs` is when the trouble began, if that was before it was noticed. */
-  failed(key: Key, error: unknown, beganMs?: number): void {
+  /** Records a failed attempt, and returns the time since the first. `beganMs` is when the trouble began, if that was earlier. */
+  failed(key: Key, error: unknown, beganMs?: number): number {
     const nowMs = this.#clock.monotonicMs();
     const sinceMs = this.#since.get(key);
     if (sinceMs === undefined) this.#since.set(key, beganMs ?? nowMs);
@@ -34,6 +34,7 @@ export class LongWaits<Key> {
       const advice = `Still retrying after ${LONG_MS / 1_000} s: ${this.#warnedKey}${others}. Last error: ${sentenceOf(error)}`;
       this.#log.warn('operation.stalled', { operation: this.#warnedKey, error, advice });
     }
+    return nowMs - (sinceMs ?? nowMs);
   }
 
   /** Records that the operation succeeded or is no longer needed. */

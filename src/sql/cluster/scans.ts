@@ -7,6 +7,8 @@ import type { Batch, Extent } from '../pull/data.ts';
 
 /** What a scan fetches ahead from each broker. */
 export const SCAN_BYTES = 1 << 20;
+/** After this time, a query reports the records that the brokers cannot read. */
+const STORAGE_ERROR_MS = 10_000;
 const SAMPLE_RECORDS = 100;
 const SAMPLE_PARTITIONS = 16;
 const SAMPLE_BYTES = 4 << 20;
@@ -43,6 +45,7 @@ export async function* batchesOf(client: Client, topic: string, all: readonly Of
     creditBytes: SCAN_BYTES,
     signal,
   });
+  consumer.limitStorageErrors(STORAGE_ERROR_MS);
   await consumer.seekRanges(topic, ranges);
   for await (const { partition, records } of consumer.batches()) {
     const to = open.get(partition) ?? 0;

@@ -96,6 +96,7 @@ export class Committer {
       // These go last, because an open transaction keeps every instance from reading further in their topic.
       for (const record of progress.records()) while (!tx.enqueue(streamsNames.progress(application), record)) await tx.ready();
       while (totals !== undefined && !tx.enqueue(incidents.topic, totals)) await tx.ready();
+      for (const { topic } of offsets) this.#checkSame(topic);
       if (offsets.length > 0) tx.commitOffsets({ group: application, offsets });
       if (outputs.bytes > 0) await this.#checkSinks(tx);
     };
@@ -151,13 +152,17 @@ export class Committer {
 
   /** The router has chosen the partitions of an ordered sink, so the producer cannot place its records again in a new topic. */
   async #checkSinks(tx: Transaction): Promise<void> {
-    const { client, topicOf } = this.#context;
     for (const [{ ordered }, topic] of this.#id.subtopology.outputs) {
       if (ordered === undefined) continue;
       await tx.flush();
-      const { topicId } = topicOf(topic);
-      if ((client.knownTopicId(topic) ?? topicId) !== topicId) throw new StalePlanError(`The topic ${topic} was created again.`);
+      this.#checkSame(topic);
     }
+  }
+
+  #checkSame(topic: string): void {
+    const { client, topicOf } = this.#context;
+    const { topicId } = topicOf(topic);
+    if ((client.knownTopicId(topic) ?? topicId) !== topicId) throw StalePlanError.recreated(topic);
   }
 
   #producerOf(subtopology: string): Producer {

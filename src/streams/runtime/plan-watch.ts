@@ -47,7 +47,7 @@ async function checkTopics({ context }: Member, signal: AbortSignal): Promise<st
   const topics = new Map((await client.admin.listTopics({ names, signal, timeoutMs: CALL_MS })).map((topic) => [topic.name, topic]));
   for (const { name, topicId, partitions } of topics.values()) {
     const was = topicOf(name);
-    if (topicId !== was.topicId) throw new StalePlanError(`The topic ${name} was created again.`);
+    if (topicId !== was.topicId) throw StalePlanError.recreated(name);
     if (counted.has(name) && partitions.length > was.partitions.length) throw new StalePlanError(`The topic ${name} has grown.`);
   }
   return names.find((name) => !topics.has(name));

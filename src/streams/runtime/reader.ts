@@ -20,6 +20,8 @@ export interface Reading {
   readonly from: number | undefined;
   /** If it is set, the reader passes over offsets that were deleted before it read them, and calls this. Otherwise it fails. */
   readonly onLost?: ((from: number, to: number) => void) | undefined;
+  /** Called before the reader goes on at the start of a topic that was created again. It may throw. */
+  readonly onRecreated?: (() => void) | undefined;
   readonly creditBytes: number;
 }
 
@@ -151,9 +153,10 @@ export class PartitionReader {
 
   /** Throws the failure, unless the reader may go on elsewhere. */
   #recover(error: unknown): void {
-    const { onLost } = this.#reading;
+    const { onLost, onRecreated } = this.#reading;
     if (onLost === undefined || !(error instanceof OffsetOutOfRangeError)) throw error;
-    const { offset, resumeAt } = error;
+    const { offset, resumeAt, isRecreated } = error;
+    if (isRecreated) onRecreated?.();
     this.#failure = undefined;
     if (resumeAt > offset) onLost(offset, resumeAt);
     this.seek(resumeAt);

@@ -85,7 +85,11 @@ export class TaskInput implements InputStart {
     const timing = plan.timing.ofInput(input);
     const creditBytes = shareOf(context, 'fetched', subtopology.inputs.length);
     const onLost = writers === undefined ? this.#noteLoss : undefined;
-    const reading = { topic, partition, registryTopic, load: loaderOf(decoders), from: this.committed, onLost, creditBytes };
+    // A restored topic has the records that were already read, and the group has offsets in it.
+    const onRecreated = () => {
+      throw StalePlanError.recreated(topic);
+    };
+    const reading = { topic, partition, registryTopic, load: loaderOf(decoders), from: this.committed, onLost, onRecreated, creditBytes };
     const reader = new PartitionReader(client, environment, reading, wake);
     if (writers === undefined) return new PartitionInput({ topic, partition, timing, reader, ends, time });
     const taken = progress.ofReader(topic, partition)?.taken ?? [];

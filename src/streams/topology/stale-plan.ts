@@ -12,6 +12,10 @@ export class StalePlanError extends FlotillaError {
     );
   }
 
+  static recreated(topic: string): StalePlanError {
+    return new StalePlanError(`The topic ${topic} was created again.`);
+  }
+
   constructor(reason: string, misplaced?: string) {
     super('STREAMS_INVALID_TOPOLOGY', reason);
     this.misplaced = misplaced;

@@ -8,6 +8,8 @@ import { type Gateway, nextTurn } from './gateway.ts';
 export const CREDIT_BYTES = 512 * 1024;
 const CHUNK_RECORDS = 500;
 const CHUNK_BYTES = 256 * 1024;
+/** It is well below a search's default time, or unreadable records would give an empty page. */
+const STORAGE_ERROR_MS = 1_500;
 
 type Reading = Pick<FetchOptions, 'isolation' | 'skipUnreadable'>;
 
@@ -84,6 +86,7 @@ export class Scan implements AsyncIterable<ConsumerRecord[]> {
     const options = { ...this.#reading, until: 'end' } as const;
     await using consumer = await consumerAt(this.#gateway, this.#topic, [...this.#open.values()], options);
     this.#consumer = consumer;
+    consumer.limitStorageErrors(STORAGE_ERROR_MS);
     for await (const chunk of inChunks(consumer, sizeOf)) {
       const within = chunk.filter(({ partition, offset }) => {
         const span = this.#open.get(partition);
