@@ -12,6 +12,7 @@ import { DeadLetterCopier } from './dead-letter-copier.ts';
 import { ExpiredLocks } from './expired-locks.ts';
 import { Gate } from './limits/gate.ts';
 import { type HeldLock, Locks } from './locks.ts';
+import { RemoteReads } from './remote-reads.ts';
 import { type AcquireRequest, type Delivery, Selection } from './selection.ts';
 import { freeLocks, isTaken, type PassedQueue, readsOn, SelectionPass } from './selection-pass.ts';
 import { Uncommitted } from './uncommitted.ts';
@@ -20,6 +21,8 @@ import { type Watcher, Watchers } from './watchers.ts';
 /** A request that has records reads no more batches after this time. One that has none gives up after the longer time. */
 const READ_MS = 20;
 const SEARCH_MS = 1_000;
+/** How long a request without records waits for a read from the bucket. */
+const REMOTE_MS = 500;
 /** Records whose locks expire together for a second time come back at up to this many different times. */
 const SPREAD_STEPS = 64;
 
@@ -38,6 +41,7 @@ export class Queue implements PassedQueue {
   readonly expired = new ExpiredLocks();
   readonly uncommitted: Uncommitted;
   readonly copier: DeadLetterCopier;
+  readonly remote: RemoteReads;
   readonly gate: Gate = new Gate(this);
   /** When a record was last handed out or ended, or else when this leader opened the queue. Monotonic milliseconds. */
   activeMs: number;
@@ -54,6 +58,7 @@ export class Queue implements PassedQueue {
     this.activeMs = environment.monotonicMs();
     this.uncommitted = new Uncommitted(context, groupId, state, () => this.advanced());
     this.copier = new DeadLetterCopier(context, groupId, state);
+    this.remote = new RemoteReads(context.partition, environment, () => this.wakeWorkers());
     this.#watchers = new Watchers(environment, {
       available: (limit) => this.gate.offered(this.available(limit)),
       untilDueMs: () => state.open.earliestMs - clock.earliestMs(),
@@ -66,24 +71,31 @@ export class Queue implements PassedQueue {
     this.copier.check();
   }
 
-  /** Locks the records that are available now. Errors: NOT_LEADER_OR_FOLLOWER, those of Partition.read. */
-  async select(request: AcquireRequest): Promise<Selection> {
-    const { environment, settingsOf, writer } = this.context;
+  /**
+   * Locks the records that are available now. A request that holds locks does not wait for the bucket, or they might expire.
+   * Errors: NOT_LEADER_OR_FOLLOWER, those of Partition.read.
+   */
+  async select(request: AcquireRequest, holdsLocks = false): Promise<Selection> {
+    const { environment, settingsOf, writer, ids } = this.context;
     const settings = settingsOf(this.groupId);
     const selection = new Selection(request, settings);
     const sinceMs = environment.monotonicMs();
+    const read = (offset: number, load: () => Promise<void>) =>
+      this.remote.run(offset, holdsLocks || selection.count > 0 ? 0 : REMOTE_MS, load);
     try {
       // A duplicate must be checked while its job still waits.
-      if (this.context.ids.hasWork) await this.context.ids.step();
+      if (ids.hasWork) await read(ids.position, () => ids.step());
       for (;;) {
         this.checkOpen();
         const stop = new SelectionPass(this, selection, settings).run();
         selection.isComplete = stop === 'done';
         if (stop === 'done' || environment.monotonicMs() - sinceMs > (selection.count > 0 ? READ_MS : SEARCH_MS)) break;
         if (stop === 'commit') await writer.committed();
-        else if (stop === 'ids') await this.context.ids.step();
-        else await this.#load(stop, stop < this.uncommitted.nextOffset ? 'read_uncommitted' : settings.isolation);
+        else if (this.remote.skips(stop === 'ids' ? ids.position : stop)) break;
+        else if (stop === 'ids') await read(ids.position, () => ids.step());
+        else await read(stop, () => this.#load(stop, stop < this.uncommitted.nextOffset ? 'read_uncommitted' : settings.isolation));
       }
+      if (selection.count === 0) this.remote.report();
     } catch (error) {
       if (selection.count === 0) throw error;
     } finally {
@@ -204,6 +216,7 @@ export class Queue implements PassedQueue {
     this.locks.close();
     this.gate.close();
     this.copier.close();
+    this.remote.close();
     this.#watchers.close();
   }
 
@@ -273,11 +286,13 @@ export class Queue implements PassedQueue {
 
   /** About how many records could be taken now, if the group had no limits. It need not count beyond `limit`. */
   available(limit: number): number {
-    const { partition, clock, settingsOf } = this.context;
+    const { partition, clock, settingsOf, ids } = this.context;
+    const { nextOffset } = this.uncommitted;
     const settings = settingsOf(this.groupId);
     const due = this.state.open.due(clock.earliestMs(), limit, (offset) => isTaken(this, offset)).length;
-    const end = Math.min(partition.readableTo(settings.isolation), this.context.ids.reachableTo(this.uncommitted.nextOffset));
-    const unread = readsOn(this, settings) ? end - this.uncommitted.nextOffset : 0;
+    const end = Math.min(partition.readableTo(settings.isolation), ids.reachableTo(nextOffset));
+    const awaitsBucket = this.remote.skips(nextOffset) || (ids.hasWork && this.remote.skips(ids.position));
+    const unread = readsOn(this, settings) && !awaitsBucket ? end - nextOffset : 0;
     return Math.min(due + Math.max(0, unread), freeLocks(this, settings));
   }
 }

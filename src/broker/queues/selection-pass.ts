@@ -10,6 +10,7 @@ import type { QueueSettings } from '../config/queue-settings.ts';
 import type { QueueContext } from './context.ts';
 import type { Gate } from './limits/gate.ts';
 import type { Locks } from './locks.ts';
+import type { RemoteReads } from './remote-reads.ts';
 import type { BatchRecord, Selection } from './selection.ts';
 import type { Uncommitted } from './uncommitted.ts';
 
@@ -25,6 +26,7 @@ export interface PassedQueue {
   readonly state: QueueState;
   readonly locks: Locks;
   readonly gate: Gate;
+  readonly remote: RemoteReads;
   readonly uncommitted: Uncommitted;
 }
 
@@ -38,11 +40,12 @@ export function readsOn({ state }: PassedQueue, { maxWaiting }: QueueSettings): 
 }
 
 /** Whether a record that is due by the replicated state cannot be taken. */
-export function isTaken({ context, locks, uncommitted }: PassedQueue, offset: number): boolean {
+export function isTaken({ context, locks, uncommitted, remote }: PassedQueue, offset: number): boolean {
   return (
     locks.get(offset) !== undefined ||
     uncommitted.has(offset) ||
     context.ids.isReserved(offset) ||
+    remote.skips(offset) ||
     offset < context.partition.logStartOffset
   );
 }

@@ -119,6 +119,28 @@ it('get each job of a queue through an outage of the bucket', async () => {
   expect(done).toEqual(values(0, 30).map((value) => `1 ${value}`));
 });
 
+it.each(['hang', 'down'] as const)('do not hold up the local jobs of their queue, with the fault %s', async (kind) => {
+  await using tiers = await TieredWorld.start(TIERED, { settings: { 'flotilla.remote.storage.timeout.ms': 30_000 } });
+  const { world, topic, store } = tiers;
+  const producer = world.client.producer();
+  await world.settle(producer.send(topic.name, { value: 'delayed', delay: 12_000 }));
+  const done: string[] = [];
+  const queue = world.client.queue(topic.name, { group: 'workers', from: 'beginning' });
+  const running = queue.run((job) => void done.push(`${job.attempt} ${textOf(job)}`));
+  await tiers.offloaded();
+  const heal = store.inject({ kind });
+  // The new leader does not have the record in memory.
+  await world.settle(world.client.admin.transferLeader(topic.name, 0, ((await world.leaderOf(topic)) % 3) + 1));
+  await tiers.run(12_000);
+  await world.settle(producer.send(topic.name, { value: 'local' }));
+  await tiers.run(3_000);
+  expect(done).toEqual(['1 local']);
+  heal();
+  await tiers.until(() => done.length > 1);
+  await world.settle(Promise.all([queue.close(), running]));
+  expect(done).toEqual(['1 local', '1 delayed']);
+});
+
 it('are read ahead of, with one request for each block', async () => {
   await using tiers = await TieredWorld.start(TIERED, { settings: { 'flotilla.remote.audit.interval.ms': 0 } });
   const { world, store } = tiers;

@@ -105,7 +105,7 @@ export class Deliveries {
         results.push(queue instanceof FlotillaError ? queue : undefined);
         continue;
       }
-      const selection = await queue.select({ ...request, maxRecords, maxBytes }).catch(this.failure);
+      const selection = await queue.select({ ...request, maxRecords, maxBytes }, maxRecords < request.maxRecords).catch(this.failure);
       if (selection instanceof FlotillaError) results.push(selection);
       else {
         results.push(selection.count === 0 ? undefined : queue.deliver(selection).catch(this.failure));

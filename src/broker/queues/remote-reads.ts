@@ -1,0 +1,68 @@
+/** A queue's reads of records that are only in the bucket. While one is slow or has failed, the queue passes over such records. */
+import type { Scheduler, Timer } from '../../base/environment.ts';
+import type { Partition } from '../partition/partition.ts';
+
+const RETRY_MS = 1_000;
+
+export class RemoteReads {
+  readonly #partition: Pick<Partition, 'tiered'>;
+  readonly #scheduler: Scheduler;
+  readonly #wake: () => void;
+  #isStalled = false;
+  #hasFailed = false;
+  #isClosed = false;
+  #unreported: unknown;
+  #retry: Timer | undefined;
+
+  constructor(partition: Pick<Partition, 'tiered'>, scheduler: Scheduler, wake: () => void) {
+    this.#partition = partition;
+    this.#scheduler = scheduler;
+    this.#wake = wake;
+  }
+
+  skips(offset: number): boolean {
+    return this.#isStalled && this.#partition.tiered.isRemote(offset);
+  }
+
+  /** Runs a read at the offset. One from the bucket goes on alone after `waitMs`, and {@link report} has its error. */
+  run(offset: number, waitMs: number, read: () => Promise<void>): Promise<void> {
+    if (!this.#partition.tiered.isRemote(offset)) return read();
+    if (this.#isStalled) return Promise.resolve();
+    const late = Promise.withResolvers<void>();
+    const timer = this.#scheduler.after(this.#hasFailed ? 0 : waitMs, () => {
+      this.#isStalled = true;
+      late.resolve();
+    });
+    return Promise.race([this.#attempt(() => read().finally(() => timer.cancel())), late.promise]);
+  }
+
+  /** Throws each failure once. */
+  report(): void {
+    const failure = this.#unreported;
+    this.#unreported = undefined;
+    if (failure !== undefined) throw failure;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#retry?.cancel();
+  }
+
+  async #attempt(read: () => Promise<void>): Promise<void> {
+    try {
+      await read();
+      [this.#hasFailed, this.#unreported] = [false, undefined];
+      this.#resume();
+    } catch (error) {
+      [this.#isStalled, this.#hasFailed, this.#unreported] = [true, true, error];
+      this.#retry?.cancel();
+      if (!this.#isClosed) this.#retry = this.#scheduler.after(RETRY_MS, () => this.#resume());
+    }
+  }
+
+  #resume(): void {
+    if (!this.#isStalled) return;
+    this.#isStalled = false;
+    this.#wake();
+  }
+}
