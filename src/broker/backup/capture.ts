@@ -1,7 +1,7 @@
 /** Takes what a backup needs of a partition at one moment. Only the records are read later. */
 import { pin } from '../../base/counted-buffers.ts';
 import { generationOf } from '../../base/ids.ts';
-import { isInternal, SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
+import { isInternal, isWorkersOwn, SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import type { PartitionLog } from '../../storage/types.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { CleaningPause, CleaningPauses } from '../upkeep/cleaning-pauses.ts';
@@ -26,11 +26,12 @@ export interface Capture {
   readonly pause: CleaningPause;
 }
 
-/** Kafka Connect's topic for source offsets has no mark but its usual name. For any other topic, the earlier stage does no harm. */
-export function stageOf(topic: string): number {
-  if (isInternal(topic)) return Stage.coordinators;
+/** Kafka Connect's topic for source offsets has no mark but compaction and its usual name. A topic with records may have both too. */
+export function stageOf({ topic, compaction }: Pick<Partition, 'topic' | 'compaction'>): number {
+  const hasOffsets = compaction.compacts && /offset/i.test(topic);
+  if (isInternal(topic) || (hasOffsets && isWorkersOwn(topic))) return Stage.coordinators;
   if (topic === SCHEMAS_TOPIC) return Stage.schemas;
-  return /offset/i.test(topic) ? Stage.connectorOffsets : Stage.records;
+  return hasOffsets ? Stage.connectorOffsets : Stage.records;
 }
 
 export function boundsOf({ topicId, partition, replica, log, compaction }: Partition, pauses: CleaningPauses): Bounds {

@@ -78,7 +78,7 @@ export class CutParticipant {
     for (const partition of partitions.all()) {
       const { state, topic, replica } = partition;
       if (!state.isCurrent) continue;
-      const led = { partition, term: partition.leaderEpoch, stage: stageOf(topic) };
+      const led = { partition, term: partition.leaderEpoch, stage: stageOf(partition) };
       if (topic !== TRANSACTIONS_TOPIC && state.queues === undefined) settled.push(led);
       else waits.push(state.untilApplied(replica.lastIndex, deadlineMs).then(() => settled.push(led)));
     }

@@ -76,12 +76,15 @@ describe.each([true, false])('with a hold that works: %s', (holds) => {
 });
 
 it.each([
-  ['connect-offsets', true],
-  ['plain', false],
-])("captures %s before a source's records: %s", async (topic, isBefore) => {
+  ['connect-offsets', true, 'compact'],
+  ['carbon-offsets', false, 'delete'],
+])("captures %s before a source's records: %s", async (topic, isBefore, policy) => {
   await using world = (await skewed(topic)).world;
+  await world.sim.settle(world.admin.alterTopicConfigs(topic, { set: { 'cleanup.policy': policy } }));
   const producer = world.sim.client.producer();
-  const backup = await backupDuring(world, () => producer.send('early', { value: 'v' }).then(() => producer.send(topic, { value: 'v' })));
+  const backup = await backupDuring(world, () =>
+    producer.send('early', { value: 'v' }).then(() => producer.send(topic, { key: 'k', value: 'v' })),
+  );
   expect(entryOf(backup, topic).nextOffset <= entryOf(backup, 'early').nextOffset).toBe(isBefore);
 });
 
