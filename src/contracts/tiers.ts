@@ -40,6 +40,7 @@ export const STORE_FINDING_KINDS = [
   'store-missing',
   'store-unusable',
   'objects-lost',
+  'not-compacted',
   'uploads-failing',
   'uploads-behind',
   'backup-late',

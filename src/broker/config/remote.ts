@@ -1,4 +1,7 @@
 /** The settings for tiered storage and backups: part of the table in keys.ts. */
+import { FlotillaError } from '../../base/errors.ts';
+import { quoted } from '../../base/format-value.ts';
+import { isUuid } from '../../base/ids.ts';
 import { parseStoreUrl } from '../../base/store-url.ts';
 import type { ConfigKey, ConfigValue } from './value.ts';
 
@@ -135,7 +138,7 @@ export const remoteKeys = [
     default: 'false',
     values: ['true', 'false'],
     dynamic: true,
-    doc: 'Whether the records that are only in the store are deleted when remote.storage.enable becomes false.',
+    doc: 'Whether the records that are only in the store are deleted when a topic sets remote.storage.enable=false.',
   },
   {
     key: 'log.local.retention.ms',
@@ -218,6 +221,8 @@ export interface RemoteConfig {
 export interface TieringConfig {
   /** remote.storage.enable */
   readonly isEnabled: boolean;
+  /** The topic itself has remote.storage.enable=false. A default may differ between the brokers' files, so it deletes nothing. */
+  readonly isTurnedOff: boolean;
   /** remote.log.copy.disable */
   readonly isCopyDisabled: boolean;
   /** remote.log.delete.on.disable */
@@ -240,11 +245,21 @@ export function storeUrlOf(text: RemoteValues['text']): string | undefined {
   return given === undefined ? undefined : parseStoreUrl(given, 'flotilla.remote.storage.url').url;
 }
 
+function adoptedClusterOf(given: string): string {
+  const id = given.toLowerCase();
+  if (isUuid(id)) return id;
+  const advice = 'Give the 32 hex digits that `flotilla backup list` shows.';
+  throw new FlotillaError(
+    'INVALID_CONFIG',
+    `${quoted(given)} in flotilla.remote.storage.adopted.clusters is not a cluster's id. ${advice}`,
+  );
+}
+
 export function remoteConfig({ number, text, list }: RemoteValues): RemoteConfig {
   return {
     url: storeUrlOf(text),
     timeoutMs: number('flotilla.remote.storage.timeout.ms'),
-    adoptedClusters: list('flotilla.remote.storage.adopted.clusters'),
+    adoptedClusters: list('flotilla.remote.storage.adopted.clusters').map(adoptedClusterOf),
     segmentBytes: number('flotilla.remote.segment.bytes'),
     segmentMs: number('flotilla.remote.segment.ms'),
     cacheBytes: number('flotilla.remote.cache.bytes'),
@@ -261,6 +276,7 @@ export function remoteConfig({ number, text, list }: RemoteValues): RemoteConfig
 export function defaultTiering({ number, text }: RemoteValues): TieringConfig {
   return {
     isEnabled: text('flotilla.log.remote.storage.enable') === 'true',
+    isTurnedOff: false,
     isCopyDisabled: text('flotilla.log.remote.copy.disable') === 'true',
     deletesOnDisable: text('flotilla.log.remote.delete.on.disable') === 'true',
     localRetentionMs: number('log.local.retention.ms'),
@@ -274,6 +290,7 @@ export function defaultTiering({ number, text }: RemoteValues): TieringConfig {
 export function topicTiering(value: (key: (typeof tieringKeys)[number]['key']) => ConfigValue, defaults: TieringConfig): TieringConfig {
   return {
     isEnabled: (value('remote.storage.enable') ?? String(defaults.isEnabled)) === 'true',
+    isTurnedOff: value('remote.storage.enable') === 'false',
     isCopyDisabled: (value('remote.log.copy.disable') ?? String(defaults.isCopyDisabled)) === 'true',
     deletesOnDisable: (value('remote.log.delete.on.disable') ?? String(defaults.deletesOnDisable)) === 'true',
     localRetentionMs: Number(value('local.retention.ms') ?? defaults.localRetentionMs),

@@ -56,7 +56,7 @@ export function refuseWithoutStore(
 function checkLeaving({ tiering, compacts }: Retention): void {
   const deletion = `To delete the records that are only in the store, set ${TURN_OFF}.`;
   if (tiering.isEnabled && compacts) refuse([`A topic with tiered storage cannot be compacted. ${deletion}`]);
-  if (tiering.isEnabled || tiering.deletesOnDisable) return;
+  if (tiering.isEnabled || (tiering.isTurnedOff && tiering.deletesOnDisable)) return;
   const keeping = `To keep them and upload no more, set ${ENABLE}=true and remote.log.copy.disable=true.`;
   refuse([`The change turns tiered storage off. ${deletion} ${keeping}`]);
 }

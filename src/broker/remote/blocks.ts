@@ -82,7 +82,10 @@ export function openBlock(key: string, block: Uint8Array, { position, length, ch
   const plain = codec.cipher?.decrypt(body, `${key} ${position}`) ?? 'unknown-key';
   if (plain === 'forged') throw damaged(key, `the block at byte ${position} was changed or moved after its encryption`);
   if (plain !== 'unknown-key') return plain;
-  throw new RemoteStorageError('refused', `The object ${key} is encrypted. Add its key to flotilla.remote.storage.encryption.keys.`);
+  throw new RemoteStorageError(
+    'refused',
+    `The object ${key} is encrypted with a key that is not in flotilla.remote.storage.encryption.keys. Add that key.`,
+  );
 }
 
 /** Returns the bodies of a whole object's blocks. Errors: those of {@link openBlock}. */

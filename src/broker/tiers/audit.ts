@@ -62,12 +62,13 @@ export function rewind(led: LedLog, rows: readonly Row[]): Promise<void> {
 export async function deleteAbandoned(led: LedLog, { unnamed, lost }: Audit): Promise<void> {
   const { buckets, horizon, signal } = led.context;
   if (lost.length > 0) return;
-  const { rewoundAtMs } = led.manifest;
+  // The disks may have been put back to an earlier time before this term, and backups from before that still name the objects.
+  const unnamedMs = Math.max(led.manifest.rewoundAtMs, led.sinceMs);
   const keys: string[] = [];
   for (const { key, modifiedMs } of unnamed) {
     const object = key.startsWith(led.folder.path) ? parseLogObject(key) : undefined;
     const isAbandoned = object?.kind === 'segment' && object.generation === led.generation && object.term <= led.term;
-    if (isAbandoned && (await horizon.hasPassed(Math.max(modifiedMs, rewoundAtMs), signal))) keys.push(key);
+    if (isAbandoned && (await horizon.hasPassed(Math.max(modifiedMs, unnamedMs), signal))) keys.push(key);
   }
   await buckets.own.delete(keys, signal);
 }

@@ -28,12 +28,15 @@ export class LedLog {
   readonly context: TierContext;
   readonly partition: Partition;
   readonly term: number;
+  /** When this broker took the term up, in milliseconds since the epoch. */
+  readonly sinceMs: number;
   #proposedIndex = 0;
 
   constructor(context: TierContext, partition: Partition) {
     this.context = context;
     this.partition = partition;
     this.term = partition.leaderEpoch;
+    this.sinceMs = context.environment.wallMs();
   }
 
   get isLeading(): boolean {

@@ -44,6 +44,7 @@ export class PartitionTier {
   #checkedMs = Number.NEGATIVE_INFINITY;
   #auditedMs: number;
   #auditedTo = 0;
+  #hasReadNewest = false;
 
   constructor(context: PartitionTierContext, partition: Partition) {
     const { environment, config } = context;
@@ -69,7 +70,7 @@ export class PartitionTier {
   }
 
   get isUpkeepDue(): boolean {
-    return this.#partition.logStartOffset > this.#expiredTo || this.#isCheckDue || this.#isAuditDue;
+    return this.#partition.logStartOffset > this.#expiredTo || this.#isCheckDue || this.#isAuditDue || !this.#hasReadNewest;
   }
 
   /** Uploads a few segments, and commits them. */
@@ -103,6 +104,7 @@ export class PartitionTier {
       const [mayDropMore, mayDeleteMore] = [await this.#applyLocalRetention(), await deleteExpired(this.led)];
       if (!mayDropMore && !mayDeleteMore) this.#checkedMs = this.#context.environment.monotonicMs();
     }
+    if (!this.#hasReadNewest) await this.#readNewest();
     if (this.#isAuditDue) await this.#auditNext();
   }
 
@@ -150,11 +152,12 @@ export class PartitionTier {
   /** Gives up the objects of a topic that no longer uses the bucket. Records that are only there stay, unless the topic says otherwise. */
   async #followSettings(): Promise<void> {
     const { led } = this;
-    const { tiering, compaction, tiered, log } = this.#partition;
-    if (!tiering.isEnabled && tiering.deletesOnDisable && led.manifest.isTiered) {
+    const { topic, partition, tiering, compaction, tiered, log } = this.#partition;
+    if (tiering.isTurnedOff && tiering.deletesOnDisable && led.manifest.isTiered) {
       await this.#context.deleteRecords(this.#partition, log.localStartOffset, led.deadlineMs);
       await expireRows(led, log.logStartOffset);
       await led.commit({ isTiered: false });
+      this.#context.log.info('remote.turned-off', { topic, partition, to: log.logStartOffset });
     }
     const isUsed = this.#isUploaded || (tiering.isEnabled && !compaction.compacts) || tiered.isPartlyRemote;
     if (isUsed || led.manifest.rows.length === 0) return;
@@ -173,13 +176,21 @@ export class PartitionTier {
     this.#urgentOffset = Math.max(this.#urgentOffset, this.#laggedOffset);
     const wanted = ends.findLast((end) => end <= (log.remote?.endOffset ?? 0));
     if (wanted === undefined || !probe.isSharedBy(replica.configuration.voters)) return false;
-    const { lost, nextOffset } = await audit(this.led, log.localStartOffset, wanted);
+    // Without the object before the local records, this may be the wrong store.
+    const { lost, nextOffset } = await audit(this.led, Math.max(log.logStartOffset, log.localStartOffset - 1), wanted);
     if (await rewindToLost(this.led, lost)) this.#uploadedMark = undefined;
     if (lost.length > 0 || this.#partition.compaction !== compaction) return false;
     const localStartOffset = Math.min(wanted, nextOffset);
     await this.led.commit({ localStartOffset, isTiered: true });
     this.#context.log.info('local-retention.applied', { topic, partition, to: localStartOffset });
     return localStartOffset < wanted;
+  }
+
+  /** Shows at the start of a term if the broker has got another store or other keys, and then brings the audit forward. */
+  async #readNewest(): Promise<void> {
+    const row = this.#context.config().auditIntervalMs > 0 ? this.led.manifest.rows.at(-1) : undefined;
+    if (row !== undefined && (await this.led.readLastBlock(row)) === undefined) this.#auditedMs = Number.NEGATIVE_INFINITY;
+    this.#hasReadNewest = true;
   }
 
   async #auditNext(): Promise<void> {

@@ -9,11 +9,14 @@ export type RetainedLog = Pick<PartitionLog, 'logStartOffset' | 'nextOffset' | '
 type Range = Pick<Row, 'baseOffset' | 'nextOffset' | 'bytes' | 'maxTimestamp'>;
 
 /** A page of the manifest counts as one segment. The leader opens it once it is the first, and the next check then sees its segments. */
-export async function retainedLogOf(log: PartitionLog): Promise<RetainedLog> {
+export async function retainedLogOf(log: PartitionLog, rangesOfPage = (page: Range) => [page]): Promise<RetainedLog> {
   const { remote, logStartOffset } = log;
   if (remote === undefined || log.localStartOffset <= logStartOffset) return log;
   const rows = decodeManifest(remote).rows.filter(({ nextOffset }) => nextOffset > logStartOffset);
-  const ranges = [...rows.map((row) => partFrom(row, logStartOffset)), ...(await localRangesFrom(log, remote.endOffset))];
+  const ranges = [
+    ...rows.flatMap((row) => (row.level > 0 ? rangesOfPage(partFrom(row, logStartOffset)) : partFrom(row, logStartOffset))),
+    ...(await localRangesFrom(log, remote.endOffset)),
+  ];
   return {
     logStartOffset,
     nextOffset: ranges.at(-1)?.nextOffset ?? logStartOffset,
@@ -22,6 +25,17 @@ export async function retainedLogOf(log: PartitionLog): Promise<RetainedLog> {
     offsetForTime: async (timestampMs, fromOffset = logStartOffset) =>
       ranges.find(({ nextOffset, maxTimestamp }) => nextOffset > fromOffset && maxTimestamp >= timestampMs)?.baseOffset,
   };
+}
+
+/**
+ * For sorting the segments of several partitions by time. A page's bytes may be as old as the segment before it, and count from there on,
+ * so that no other partition loses newer records in their place. But the page goes only once its newest record is due.
+ */
+export function bytesBeforeTime(page: Range): Range[] {
+  return [
+    { ...page, nextOffset: page.baseOffset, maxTimestamp: -1 },
+    { ...page, bytes: 0 },
+  ];
 }
 
 /** The local segments from an offset on. The size of one that begins before it is an estimate. */

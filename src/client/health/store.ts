@@ -64,6 +64,11 @@ const texts: Readonly<Record<StoreFindingKind, Text>> = {
     remedy:
       "Put the objects back, from the bucket's older versions or from a copy. Or give up those records and all before them, with `flotilla topic delete-records TOPIC --partition N --before OFFSET`.",
   }),
+  'not-compacted': (count) => ({
+    severity: 'degraded',
+    message: `Compaction does not reach the oldest records of ${many(count, 'partition')}, because they are only in the store.`,
+    remedy: 'Copy the records to a new compacted topic, or set cleanup.policy=delete again.',
+  }),
   'uploads-failing': (count, view) => ({
     severity: 'degraded',
     message: `Uploads, deletions or audits in the store fail for ${many(count, 'partition')}. ${backlogText(view)}`,

@@ -47,10 +47,10 @@ const settingOf = (config: BrokerConfig, key: string) => {
 };
 
 /** A valid value that is not the default. */
-function otherValue({ type, values, min = 0, default: standard }: ConfigKey): string {
+function otherValue({ key, type, values, min = 0, default: standard }: ConfigKey): string {
   if (values !== undefined) return values.find((value) => value !== standard)!;
   if (type === 'number') return '0.25';
-  if (type === 'list') return '10.0.0.7:200';
+  if (type === 'list') return key.endsWith('.clusters') ? 'a'.repeat(32) : '10.0.0.7:200';
   const raised = Math.max(min, 1) * 2;
   return String(standard === String(raised) ? raised * 2 : raised);
 }

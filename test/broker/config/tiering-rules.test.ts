@@ -57,7 +57,11 @@ describe('a new topic', () => {
 describe('a tiered topic', () => {
   it.each(['', 'remote.storage.enable=false', 'cleanup.policy=compact'])('gets the settings "%s" only by giving up records', (text) => {
     expect(change(withStore, text, ON)).toThrow(/delete.on.disable=true.*copy.disable=true/);
-    expect(change(withStore, `${text} remote.log.delete.on.disable=true`, ON)).not.toThrow();
+    expect(change(withStore, `${text} remote.storage.enable=false remote.log.delete.on.disable=true`, ON)).not.toThrow();
+  });
+
+  it("does not give up records by falling back to the brokers' default", () => {
+    expect(change(withStore, 'remote.log.delete.on.disable=true', ON)).toThrow(/set remote.storage.enable=false and/);
   });
 
   it('follows the same rules if it is tiered by default', () => {

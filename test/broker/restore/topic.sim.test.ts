@@ -1,7 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import { TransactionRouter } from '../../../src/broker/transactions/router.ts';
+import { Ownership } from '../../../src/client/group/ownership.ts';
 import { textOf } from '../sim-world.ts';
-import { RestoreWorld, values } from './world.ts';
+import { FROM, RestoreWorld, values } from './world.ts';
 
 const SHORT_DELAY = { 'flotilla.remote.delete.delay.ms': 8_000, 'flotilla.backup.interval.ms': 2_000 };
 
@@ -112,4 +113,64 @@ it('opens and deletes other topics while the store hangs, and keeps the backup t
   await world.settle(admin.restoreTopic('wide'));
   expect(await world.read('wide')).toEqual(['kept']);
   await world.until(() => store.keys(/backups/).length === 0);
+});
+
+it('lets a member that still holds the deleted topic go on at its offset', async () => {
+  await using world = await RestoreWorld.start();
+  await world.create('orders');
+  await world.send('orders', values(0, 5));
+  const handled: number[] = [];
+  const late = Promise.withResolvers<void>();
+  const subscription = world.sim.client.subscribe('orders', { group: 'a' });
+  const assigned = vi.spyOn(Ownership.prototype, 'assigned');
+  const running = subscription.run(({ offset }) => void handled.push(offset));
+  await world.run(5_000);
+  await world.backUp();
+  // The member gets its new assignments only after its fetcher has found the new topic.
+  assigned.mockImplementation(function (this: Ownership, assignment) {
+    void late.promise.then(() => this.assigned(assignment));
+  });
+  await world.settle(world.admin.deleteTopic('orders'));
+  await world.settle(world.admin.restoreTopic('orders'));
+  await world.send('orders', values(5, 6));
+  await world.run(3_000);
+  assigned.mockRestore();
+  late.resolve();
+  await world.run(5_000);
+  expect(handled).toEqual([0, 1, 2, 3, 4, 5]);
+  await world.settle(Promise.all([subscription.close(), running]));
+});
+
+it("brings back a topic that was deleted before the cluster's restore", async () => {
+  await using old = await RestoreWorld.start();
+  for (const name of ['kept', 'gone']) await old.create(name);
+  await old.send('gone', values(0, 30));
+  await old.settle(old.admin.groups.resetOffsets('a', [{ topic: 'gone', partition: 0, offset: 12 }]));
+  await old.run(2_000);
+  await old.backUp();
+  await old.settle(old.admin.deleteTopic('gone'));
+  await old.backUp();
+  await using world = await old.another({ brokers: 3, settings: { 'flotilla.remote.storage.url': `${FROM}-new` } });
+  await world.restore(old);
+  await world.settle(world.admin.restoreTopic('gone'));
+  expect([await world.read('gone'), await world.offsets('a')]).toEqual([values(0, 30), { gone: 12 }]);
+  await world.sim.refused(world.configure({ 'flotilla.remote.storage.adopted.clusters': 'OLDID' }), 'INVALID_CONFIG', /not a cluster's id/);
+});
+
+it('brings back a restored topic that no backup has yet, and reports that its old records are not compacted', async () => {
+  await using world = await RestoreWorld.start();
+  const { admin } = world;
+  await world.create('orders');
+  await world.send('orders', values(0, 30));
+  await world.run(2_000);
+  await world.backUp();
+  await world.settle(admin.deleteTopic('orders'));
+  const first = await world.settle(admin.restoreTopic('orders', { as: 'trial' }));
+  await world.settle(admin.deleteTopic('trial'));
+  await world.sim.refused(admin.restoreTopic('orders'), 'RESOURCE_NOT_FOUND', /It was restored as trial/);
+  const second = await world.settle(admin.restoreTopic('trial', { as: 'orders' }));
+  expect(second.topics[0]?.topicId).not.toBe(first.topics[0]?.topicId);
+  expect(await world.read('orders')).toEqual(values(0, 30));
+  await world.settle(admin.alterTopicConfigs('orders', { set: { 'cleanup.policy': 'compact' } }));
+  expect((await world.settle(admin.clusterHealth())).findings).toContainEqual(expect.objectContaining({ kind: 'not-compacted' }));
 });

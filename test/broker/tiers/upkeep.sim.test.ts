@@ -181,3 +181,68 @@ it("tells health while a deleted topic's objects cannot be deleted", async () =>
   await tiers.run(3_000);
   expect([await tiers.findings(), tiers.segments]).toEqual([[], []]);
 });
+
+it('reports a mistyped store at once, keeps the new records local, and uploads them to the right one later', async () => {
+  let url = URL;
+  const settingsOf = () => ({ 'flotilla.remote.storage.url': url, 'flotilla.remote.audit.interval.ms': '1d' });
+  await using tiers = await TieredWorld.start(TIERED, { settingsOf });
+  const restartWith = async (next: string) => {
+    url = next;
+    await tiers.world.restartAll();
+    await tiers.run(8_000);
+  };
+  await tiers.fill(20);
+  await tiers.offloaded();
+  await restartWith(`${URL}-typo`);
+  expect(await tiers.findings()).toEqual(['objects-lost']);
+  await tiers.fill(20);
+  await tiers.run(5_000);
+  expect((await tiers.partition()).log.localStartOffset).toBe(20);
+  await restartWith(URL);
+  await tiers.offloaded();
+  expect([await tiers.world.readAll(tiers.topic, 40), await tiers.findings()]).toEqual([values(0, 40), []]);
+});
+
+it("deletes nothing because one broker's file lacks the default for tiering", async () => {
+  const settingsOf = (id: number) => ({ 'flotilla.log.remote.storage.enable': String(id === 1), 'auto.leader.rebalance.enable': 'false' });
+  await using tiers = await TieredWorld.start({ 'local.retention.ms': '1', 'remote.log.delete.on.disable': 'true' }, { settingsOf });
+  const lead = (id: number) => tiers.world.settle(tiers.world.client.admin.transferLeader(tiers.topic.name, 0, id));
+  await lead(1);
+  await tiers.fill(20);
+  const { log } = await tiers.partition(2);
+  await tiers.until(() => log.localStartOffset === 20);
+  await lead(2);
+  await tiers.run(3_000);
+  expect(log.logStartOffset).toBe(0);
+});
+
+it('keeps an old object that a new leader does not know for the whole delay, since its disks may have been put back', async () => {
+  await using tiers = await TieredWorld.start();
+  await tiers.fill(4);
+  await tiers.offloaded();
+  await tiers.run(DELETE_DELAY_MS);
+  await tiers.world.settle(
+    tiers.world.client.admin.transferLeader(tiers.topic.name, 0, ((await tiers.world.leaderOf(tiers.topic)) % 3) + 1),
+  );
+  const [known = ''] = tiers.segments;
+  const later = known.replace('004-0-', '008-0-');
+  tiers.store.objects.set(later, tiers.store.objects.get(known)!);
+  await tiers.run(DELETE_DELAY_MS - 1_000);
+  expect(tiers.segments).toEqual([known, later]);
+  await tiers.until(() => tiers.segments.length === 1);
+});
+
+it("applies retention.topic.bytes to a page's old records before another partition's newer ones", async () => {
+  await using tiers = await TieredWorld.start();
+  const { world, topic } = tiers;
+  const startMs = Math.floor(world.cluster.time.wallMs()) - 100_000;
+  await tiers.fill(200, (offset) => startMs + offset);
+  await world.settle(world.client.admin.createPartitions(topic.name, 2));
+  await world.settle(world.client.producer().send(topic.name, { partition: 1, value: 'quiet', timestamp: startMs + 100 }));
+  await tiers.offloaded();
+  await tiers.run(2_000);
+  await tiers.set({ 'retention.topic.bytes': `${160 * 270}` });
+  await tiers.run(5_000);
+  const { partitions } = await world.settle(world.client.admin.describeTopic(topic.name));
+  expect(partitions.map(({ logStartOffset }) => logStartOffset)).toEqual([expect.toBeOneOf([37, 38, 39, 40]), 0]);
+});

@@ -4,12 +4,7 @@ import { FlotillaError } from '../../../src/base/errors.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { CLOCK_PAUSE_MS, TrustedClock } from '../../../src/broker/time/trusted-clock.ts';
 import type { RetainedLog } from '../../../src/broker/upkeep/retained-log.ts';
-import {
-  Retention,
-  type RetentionBounds,
-  type RetentionOptions,
-  retainedFrom,
-} from '../../../src/broker/upkeep/retention.ts';
+import { Retention, type RetentionBounds, type RetentionOptions, retainedFrom } from '../../../src/broker/upkeep/retention.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
 import { SimWorld } from '../sim-world.ts';
 

@@ -67,6 +67,8 @@ function* storeProblems(broker: BrokerContext, partitions: readonly Partition[])
     } else if (behindMs >= BEHIND_AFTER_MS) {
       yield ['uploads-behind', () => `${name} (${byteSize(pendingBytes)}, ${many(Math.floor(behindMs / MINUTE_MS), 'minute')})`];
     }
+    if (partition.isLeader && partition.compaction.compacts && partition.tiered.isPartlyRemote)
+      yield ['not-compacted', () => `${name} (before offset ${partition.log.localStartOffset})`];
     yield* lostObjects(partition, `${name} on ${self}`);
   }
 }

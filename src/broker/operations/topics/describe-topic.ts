@@ -5,7 +5,7 @@ import type { BrokerId } from '../../../base/ids.ts';
 import { slicesOf } from '../../../base/slices.ts';
 import type { PartitionImage, TopicImage } from '../../../metadata/image.ts';
 import { SharedNotLeaderErrors } from '../../partition/not-leader.ts';
-import { retainedLogOf } from '../../upkeep/retained-log.ts';
+import { bytesBeforeTime, retainedLogOf } from '../../upkeep/retained-log.ts';
 import { measuredSegments, type SegmentSize } from '../../upkeep/topic-retention.ts';
 import { type Call, type CallLimits, type CallOptions, withCallTimeout } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
@@ -114,7 +114,9 @@ async function describeLocal(
     };
     known = { ...known, leader: broker.config.nodeId, leaderEpoch: epoch, log };
     if (includeSegments) {
-      for await (const { nextOffset, sizeBytes, maxTimestamp } of measuredSegments(await retainedLogOf(partition.replica.log)))
+      for await (const { nextOffset, sizeBytes, maxTimestamp } of measuredSegments(
+        await retainedLogOf(partition.replica.log, bytesBeforeTime),
+      ))
         segments.push({ nextOffset, sizeBytes, maxTimestampMs: await maxTimestamp() });
     }
     return known;
