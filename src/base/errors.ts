@@ -216,7 +216,7 @@ export const ErrorCodes = {
   THROTTLING_QUOTA_EXCEEDED: { code: 89, retriable: true },
   /** A newer producer has taken the transactional id. Close this producer, and give each running producer its own id. */
   PRODUCER_FENCED: { code: 90, retriable: false },
-  /** The user or the schedule does not exist. `flotilla user list` and `flotilla schedule list` show them. */
+  /** The user, schedule or backup does not exist. `flotilla user list`, `schedule list` and `backup list` show them. */
   RESOURCE_NOT_FOUND: { code: 91, retriable: false },
   /** The request names a user twice. Name it once. */
   DUPLICATE_RESOURCE: { code: 92, retriable: false },

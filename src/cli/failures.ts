@@ -59,7 +59,6 @@ const nextSteps: Partial<Record<ErrorCode, string>> = {
   NOT_CONTROLLER: 'Check that the metadata quorum has a leader with `flotilla cluster describe`, then try again.',
   OFFSET_OUT_OF_RANGE:
     '`flotilla topic describe NAME` shows the valid offsets. With consume, --from beginning always works. If you meant a time, put an @ before it.',
-  RESOURCE_NOT_FOUND: '`flotilla user list` shows the users.',
   SCHEMA_NOT_FOUND: '`flotilla schema list` shows the subjects. `flotilla schema list SUBJECT` shows the versions of one.',
   MESSAGE_TOO_LARGE: "To raise a topic's limit, run `flotilla config set topic/NAME max.message.bytes=SIZE`.",
 };

@@ -92,7 +92,7 @@ export function verify(session: Session, options: VerifyOptions): Promise<void> 
     }
     await printStale(session, stale);
     if (problemCount > 0)
-      throw new Failure('The backup is not whole. If the cluster still runs, `flotilla backup create --full` writes new packs.');
+      throw new Failure('The backup is not whole. Put back the named segments and pages. `flotilla backup create --full` replaces packs.');
     if (stale.length > 0) throw staleFailure(stale.length);
   });
 }

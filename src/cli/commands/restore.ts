@@ -17,7 +17,7 @@ export async function restoreCluster(session: Session, { from, cluster, backup, 
   await using client = await session.connect();
   const report = await client.admin.restoreCluster({ from, cluster, backup }, optionsOf(session, dryRun));
   await print(session, report, dryRun, [
-    `Older records stay below ${from.replace(/\/$/, '')}/${report.clusterId}, so do not delete that.`,
+    `Older records stay below ${from.replace(/\/$/, '')}/${report.clusterId}, and below any cluster that it was restored from. Do not delete them.`,
     'If this is no drill, and the old cluster will never run again, add its id to flotilla.remote.storage.adopted.clusters.',
   ]);
 }
