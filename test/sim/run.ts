@@ -149,7 +149,8 @@ class Simulation {
       log: say,
       failed: (message) => this.#invariants.fail(new Violation(message)),
     });
-    this.#bucket = world.tiers && new BucketObserver({ cluster, shape: world.tiers, ends: () => this.#ends(), failed });
+    const committing = () => transactions?.committing ?? [];
+    this.#bucket = world.tiers && new BucketObserver({ cluster, shape: world.tiers, ends: () => this.#ends(), committing, failed });
     this.#invariants = new Invariants(cluster, (machine) => {
       transactions?.watch.look(machine);
       this.#bucket?.look(machine);

@@ -52,7 +52,7 @@ describe('the check of restored transactions', () => {
     for (const model of models) model.addMarker(7, commits ? 'commit' : 'abort');
     const logs = new Map(models.map(({ name }, at) => [name, restored(name, [ids[at] ?? ''])]));
     const offsets = new Map(Object.entries(groups).map(([id, offset]) => [id, new Map([[`${KEPT}-0`, { offset, acknowledged: [] }]])]));
-    return () => checkTransactions({ logs, offsets, isConsistent }, models, attempts, ['own']);
+    return () => checkTransactions({ logs, offsets, isConsistent, committing: [] }, models, attempts, ['own']);
   }
 
   test('accepts one that is whole or absent, or a half if partitions are stale', () => {

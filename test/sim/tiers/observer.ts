@@ -9,9 +9,13 @@ import type { SimMachine } from '../../../src/testing/world/machine.ts';
 import type { SimObject, SimObjectStore, StoreEvent } from '../../../src/testing/world/object-store.ts';
 import type { VirtualEnvironment } from '../../../src/testing/world/virtual-environment.ts';
 import { MAX_STORE_DELAY_MS } from '../faults/store.ts';
+import type { Span } from '../transactions/committed-log.ts';
 import { BucketReader } from './bucket-reader.ts';
 import { NamedObjects } from './named-objects.ts';
 import { ENCRYPTION_KEY, STORE_URL, type TiersShape } from './shape.ts';
+
+/** A cut without faults is over after this many samples. */
+const CUT_SAMPLES = 2;
 
 /** By `TOPIC-PARTITION`. */
 export type Offsets = ReadonlyMap<string, number>;
@@ -21,6 +25,8 @@ export interface Remains {
   readonly objects: ReadonlyMap<string, SimObject>;
   /** Where each partition was known to end before the last backup began. */
   readonly ends: Offsets;
+  /** The transactions that were known to commit by then, in the partitions that lacked their markers. */
+  readonly committing: readonly Span[];
   /** The highest start that any replica has had. */
   readonly starts: Offsets;
 }
@@ -30,6 +36,8 @@ export interface BucketObserverOptions {
   readonly shape: TiersShape;
   /** Where each partition is known to end now. */
   readonly ends: () => Offsets;
+  /** See {@link Remains.committing}. */
+  readonly committing: () => readonly Span[];
   readonly failed: (error: Error) => void;
 }
 
@@ -45,14 +53,14 @@ export class BucketObserver {
   readonly #options: BucketObserverOptions;
   readonly #reader: BucketReader;
   readonly #named: NamedObjects;
-  readonly #samples: { readonly atMs: number; readonly ends: Offsets }[] = [];
+  readonly #samples: ({ readonly atMs: number } & Pick<Remains, 'ends' | 'committing'>)[] = [];
   readonly #starts = new Map<string, number>();
   /** The processes whose wall clock has been wrong. */
   readonly #skewed = new Set<VirtualEnvironment>();
   /** The earliest time at which each may have sent its last root. */
   readonly #rootSentMs = new Map<VirtualEnvironment, number>();
   /** Of the backups that were complete, the one that began last. */
-  #backup: { readonly beganMs: number; readonly isStale: boolean } | undefined;
+  #backup: { readonly beganMs: number; readonly isStale: boolean; readonly cutsCommit: boolean } | undefined;
 
   constructor(options: BucketObserverOptions) {
     const { cluster, failed } = options;
@@ -83,20 +91,21 @@ export class BucketObserver {
 
   /** Called continually. */
   sample(): void {
-    const { cluster, shape, ends } = this.#options;
+    const { cluster, shape, ends, committing } = this.#options;
     if (shape.backupIntervalMs === 0 || this.remains !== undefined) return;
-    this.#samples.push({ atMs: cluster.time.nowMs, ends: ends() });
+    this.#samples.push({ atMs: cluster.time.nowMs, ends: ends(), committing: committing() });
     for (const { name, log } of this.#replicas()) this.#starts.set(name, Math.max(log.logStartOffset, this.#starts.get(name) ?? 0));
     // Such backups are rare, so the first one is taken.
-    if (this.#backup?.isStale) this.keepRemains();
+    if (this.#backup?.isStale || this.#backup?.cutsCommit) this.keepRemains();
   }
 
   /** Copies the bucket, unless that is done or it has no backup yet. */
   keepRemains(): void {
     if (this.remains !== undefined || this.#backup === undefined) return;
     const { beganMs } = this.#backup;
-    const ends = this.#samples.findLast(({ atMs }) => atMs < beganMs)?.ends ?? new Map();
-    this.remains = { objects: new Map(this.store.objects), ends, starts: this.#starts };
+    const { ends = new Map(), committing = [] } = this.#samples.findLast(({ atMs }) => atMs < beganMs) ?? {};
+    if (this.#backup.cutsCommit) this.count('copies amid a commit');
+    this.remains = { objects: new Map(this.store.objects), ends, committing, starts: this.#starts };
   }
 
   /** Says what the bucket lacks of an idle cluster, or returns undefined. It needs a whole backup that began after `sinceMs`. */
@@ -140,6 +149,8 @@ export class BucketObserver {
     const { timeMs, stale } = this.#reader.root(key);
     const beganMs = this.#skewed.has(by) ? (this.#rootSentMs.get(by) ?? 0) : timeMs - epochMs;
     this.#rootSentMs.set(by, nowMs - MAX_STORE_DELAY_MS - this.store.latencyMs[1]);
-    if (this.#backup === undefined || beganMs > this.#backup.beganMs) this.#backup = { beganMs, isStale: stale.length > 0 };
+    const at = this.#samples.findLastIndex(({ atMs }) => atMs < beganMs);
+    const cutsCommit = this.#samples[at]?.committing.some((span) => this.#samples[at + CUT_SAMPLES]?.committing.includes(span)) ?? false;
+    if (this.#backup === undefined || beganMs > this.#backup.beganMs) this.#backup = { beganMs, isStale: stale.length > 0, cutsCommit };
   }
 }

@@ -101,7 +101,7 @@ function nameOf({ topic, partition }: { readonly topic: string; readonly partiti
   return `${topic}-${partition}`;
 }
 
-async function read(client: Client, report: RestoreReport, { ends }: Remains): Promise<RestoredCluster> {
+async function read(client: Client, report: RestoreReport, { ends, committing }: Remains): Promise<RestoredCluster> {
   const { admin } = client;
   const stale = new Set(report.stale.map(nameOf));
   const reads = placesOf(report).map(async (place): Promise<RestoredLog> => {
@@ -114,7 +114,7 @@ async function read(client: Client, report: RestoreReport, { ends }: Remains): P
   const logs = new Map((await Promise.all(reads)).map((log) => [log.name, log]));
   const groups = await Promise.all((await admin.groups.list()).map(({ group }) => admin.groups.describe(group)));
   const offsets = new Map(groups.map(({ group, offsets }) => [group, new Map(offsets.map((offset) => [nameOf(offset), offset]))]));
-  return { logs, offsets, isConsistent: stale.size === 0 };
+  return { logs, offsets, committing, isConsistent: stale.size === 0 };
 }
 
 async function recordsFrom(client: Client, { topic, partition }: { topic: string; partition: number }, offset: number) {

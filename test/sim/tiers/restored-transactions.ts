@@ -14,6 +14,8 @@ export interface RestoredCluster {
   readonly offsets: ReadonlyMap<string, ReadonlyMap<string, Pick<GroupOffset, 'offset' | 'acknowledged'>>>;
   /** False if the restore names stale partitions. Each partition must then be right only by itself. */
   readonly isConsistent: boolean;
+  /** These had committed before the backup began, and had no marker. */
+  readonly committing: readonly Span[];
 }
 
 /** What is whole or absent: a transaction, or else its part in one partition. */
@@ -32,6 +34,7 @@ export function checkTransactions(
     return log === undefined ? [] : { model, log };
   });
   const committed = new Set(pairs.flatMap(({ model, log }) => committedSpans(model, log).map(unitOf)));
+  if (isConsistent) for (const span of restored.committing) committed.add(unitOf(span));
   if (isConsistent) for (const id of ids) noteOffset(id, offsets.get(id)?.get(`${KEPT}-0`)?.offset, attempts, committed);
   for (const { model, log } of pairs) {
     const reach = reachOf(log);

@@ -3,6 +3,7 @@ import type { Client } from '../../../src/client/client.ts';
 import { sleep } from '../../../src/client/wait.ts';
 import type { ClusterClient } from '../../kafka/cluster-client.ts';
 import { demandProgress } from '../progress.ts';
+import type { Span } from './committed-log.ts';
 import { expectCode, TransactionContext, type TransactionContextOptions } from './context.ts';
 import { TransactionObserver } from './observer.ts';
 import { Owners } from './owners.ts';
@@ -67,6 +68,11 @@ export class TransactionLoad {
       this.#repeat('txn-offsets', (client) => fetchGroupOffset(scene, client, scene.random.pick(this.ids))),
     ];
     for (const work of this.#work) scene.background(work);
+  }
+
+  /** The parts of committed transactions that have no marker yet. */
+  get committing(): Span[] {
+    return this.scene.logs.flatMap(({ open }) => [...open.values()].filter(({ attempt }) => attempt?.outcome === 'commit'));
   }
 
   /** Called continually. `isCalm` means that no fault is active. */
