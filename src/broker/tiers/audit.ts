@@ -60,10 +60,10 @@ export function rewind(led: LedLog, rows: readonly Row[]): Promise<void> {
  * without this one knowing. Another generation's may be the last copy of lost records (docs/adr/0013), and so may those of a lost page.
  */
 export async function deleteAbandoned(led: LedLog, { unnamed, lost }: Audit): Promise<void> {
-  const { buckets, horizon, signal } = led.context;
+  const { buckets, horizon, environment, signal } = led.context;
   if (lost.length > 0) return;
   // The disks may have been put back to an earlier time before this term, and backups from before that still name the objects.
-  const unnamedMs = Math.max(led.manifest.rewoundAtMs, led.sinceMs);
+  const unnamedMs = Math.max(led.manifest.rewoundAtMs, environment.wallMs() - (environment.monotonicMs() - led.sinceMs));
   const keys: string[] = [];
   for (const { key, modifiedMs } of unnamed) {
     const object = key.startsWith(led.folder.path) ? parseLogObject(key) : undefined;

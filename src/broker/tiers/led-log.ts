@@ -28,7 +28,7 @@ export class LedLog {
   readonly context: TierContext;
   readonly partition: Partition;
   readonly term: number;
-  /** When this broker took the term up, in milliseconds since the epoch. */
+  /** When this broker took the term up, in monotonic milliseconds. */
   readonly sinceMs: number;
   #proposedIndex = 0;
 
@@ -36,7 +36,7 @@ export class LedLog {
     this.context = context;
     this.partition = partition;
     this.term = partition.leaderEpoch;
-    this.sinceMs = context.environment.wallMs();
+    this.sinceMs = context.environment.monotonicMs();
   }
 
   get isLeading(): boolean {
