@@ -30,7 +30,13 @@ export class Sources {
 
   /** Errors: RemoteStorageError. */
   get remote(): RemoteStorage {
-    if (this.#remote !== undefined) return this.#remote;
+    this.checkStore();
+    return this.#remote as RemoteStorage;
+  }
+
+  /** Errors: RemoteStorageError. */
+  checkStore(): void {
+    if (this.#remote !== undefined) return;
     throw new RemoteStorageError('refused', 'A broker needs a store to restore anything. Set flotilla.remote.storage.url on all brokers.');
   }
 

@@ -1,9 +1,11 @@
 /** `flotilla user` */
+
 import { randomBytes } from 'node:crypto';
+import { FlotillaError } from '../../base/errors.ts';
 import { printable, quoted } from '../../base/format-value.ts';
 import { Secret } from '../../base/secret.ts';
 import { passwordHint, readNewPassword, readPassword } from '../access/secrets.ts';
-import { Failure, UsageError } from '../failures.ts';
+import { AdvisedError, Failure, UsageError } from '../failures.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
 
@@ -48,7 +50,10 @@ export async function addUser(session: Session, user: string, { passwordStdin, n
 export async function removeUser(session: Session, user: string): Promise<void> {
   const name = nameOf(user);
   await using client = await session.connect();
-  await client.admin.users.remove(name, session.call);
+  await client.admin.users.remove(name, session.call).catch((error: unknown) => {
+    if (!(error instanceof FlotillaError && error.code === 'RESOURCE_NOT_FOUND')) throw error;
+    throw new AdvisedError(error.code, `${error.message} \`flotilla user list\` shows the users.`);
+  });
   const effect = 'Its ACLs, quotas and groups stay. With an authorizer, what it owns stops, and `flotilla finding list` shows that.';
   await (session.json ? session.out.json({ removed: name }) : session.out.line(`Removed the user ${printable(name)}. ${effect}`));
 }

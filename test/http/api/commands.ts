@@ -3,6 +3,7 @@ const LOCAL = 'It works on the files or processes of the machine where it runs.'
 const REGISTRY = "The schema registry has Confluent's paths, which the description leaves to Confluent's.";
 const CONNECT = "Connectors have Kafka Connect's paths, which docs/connect/rest.md describes.";
 const NO_CLUSTER = 'It reads a store without a cluster.';
+const RESTORES = 'It may run for longer than an HTTP request. Use the command or the SDK.';
 const MEASURES = 'It measures the SDK.';
 
 export const restOfCommands: Readonly<Record<string, readonly string[] | string>> = {
@@ -107,6 +108,8 @@ export const restOfCommands: Readonly<Record<string, readonly string[] | string>
   'raft list': ['listRaftGroups'],
   'raft describe': ['describeRaftGroup', 'describeMetadataGroup'],
   'backup create': 'Backups follow flotilla.backup.interval.ms, which the API sets.',
+  'cluster restore': RESTORES,
+  'topic restore': RESTORES,
   'backup list': NO_CLUSTER,
   'backup verify': NO_CLUSTER,
   'log scrub': ['describeScrub', 'startScrub'],

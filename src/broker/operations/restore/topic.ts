@@ -37,6 +37,7 @@ export async function restoreTopic(context: RestoreContext, request: RestoreTopi
   const { metadata, log } = context.operations.broker;
   const { signal } = limits;
   const name = newNameOf(request);
+  sources.checkStore();
   const controller = await currentController(context, signal);
   const existing = imageOfTopic(metadata.image, name);
   const source = existing?.source;
