@@ -114,6 +114,8 @@ export class Nemesis {
     this.#lineages.look();
     const { machines, copies } = this.#cluster;
     if (!machines.some(({ wiped }) => wiped) || !allIntact(this.#cluster)) return;
+    // A broker without replicas looks whole before it has noticed its older disk (seed 8903080).
+    if (machines.some(({ wiped, takesPart }) => wiped && !takesPart)) return;
     // The replicas of a cut-off original look whole, although an outdated copy is about to take its place.
     if ([...machines, ...copies].some(({ apart, disk }) => !apart && isOutdated(disk))) return;
     for (const machine of machines) machine.wiped = false;
