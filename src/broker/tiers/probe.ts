@@ -4,6 +4,7 @@
  *
  * Each broker writes an object of two blocks of text: its directory id, a space and its incarnation; and a random id of its process.
  */
+import { exponentialMs } from '../../base/backoff.ts';
 import { isSameBytes } from '../../base/bytes.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -17,6 +18,8 @@ import { PeriodicTask } from '../time/periodic-task.ts';
 const ROUND_MS = 2_000;
 /** How often a store that works is tried again. */
 export const RENEW_MS = 300_000;
+/** The interval begins with this and doubles, because a late write of the broker's last process may replace the first probe. */
+const FIRST_RENEW_MS = 10_000;
 /** In this time, a copy of this broker would have overwritten the probe. */
 const WATCH_MS = 3 * RENEW_MS;
 /** How long another broker has to write its probe. */
@@ -38,6 +41,7 @@ export class StoreProbe {
   readonly #sought = new Map<BrokerId, { readonly text: string; readonly sinceMs: number; isSeen: boolean }>();
   readonly #processId: Uint8Array;
   #writtenMs = Number.NEGATIVE_INFINITY;
+  #writes = 0;
   #failure: string | undefined;
   /** Since when only this process is known to have written its probe. */
   #aloneSinceMs: number | undefined;
@@ -80,8 +84,9 @@ export class StoreProbe {
 
   async #round(): Promise<void> {
     const { metadata, environment, buckets, horizon, config, log } = this.#options;
+    const renewMs = exponentialMs(this.#writes - 1, FIRST_RENEW_MS, RENEW_MS);
     try {
-      if (this.#failure !== undefined || environment.monotonicMs() - this.#writtenMs >= RENEW_MS) await this.#write();
+      if (this.#failure !== undefined || environment.monotonicMs() - this.#writtenMs >= renewMs) await this.#write();
       const others = [...metadata.image.brokers.values()].filter((broker) => !this.isSharedBy([broker]));
       for (const outcome of await Promise.allSettled(others.map((broker) => this.#lookFor(broker))))
         if (outcome.status === 'rejected') throw outcome.reason;
@@ -113,6 +118,7 @@ export class StoreProbe {
     await buckets.own.objects(probesFolder(clusterId), signal).next();
     await buckets.own.delete([`${object.key}.none`], signal);
     this.#writtenMs = environment.monotonicMs();
+    this.#writes++;
     this.#aloneSinceMs = isAlone ? aloneSinceMs : this.#writtenMs;
   }
 

@@ -246,3 +246,18 @@ it("applies retention.topic.bytes to a page's old records before another partiti
   const { partitions } = await world.settle(world.client.admin.describeTopic(topic.name));
   expect(partitions.map(({ logStartOffset }) => logStartOffset)).toEqual([expect.toBeOneOf([37, 38, 39, 40]), 0]);
 });
+
+it("writes its probe again before the others report a late write of a broker's last process", async () => {
+  await using tiers = await TieredWorld.start();
+  const { world, store } = tiers;
+  await tiers.run(3_000);
+  const [key = ''] = store.keys(/\/1\.probe$/);
+  const late = store.objects.get(key)!;
+  const heal = store.inject({ kind: 'down', requests: ['get'], keys: /\/1\.probe$/, host: 'broker-2' });
+  await world.restartAll();
+  await tiers.run(4_500);
+  store.objects.set(key, late);
+  heal();
+  await tiers.run(PROBE_GRACE_MS);
+  expect(await tiers.findings()).toEqual([]);
+});
