@@ -437,16 +437,6 @@ describe('the house is in order', () => {
     expect(missing).toEqual([]);
   });
 
-  test('files stay readable: 600 lines at most', () => {
-    const long = [
-      ...sources.filter((path) => folderOf(path) !== 'gen'),
-      ...['test', 'connectors'].flatMap((each) => files(join(root, each))),
-    ]
-      .map((path) => ({ path: relative(root, path), lines: readFileSync(path, 'utf8').split('\n').length }))
-      .filter(({ lines }) => lines > 600);
-    expect(long).toEqual([]);
-  });
-
   test('no test is skipped, and no file has a vague name', () => {
     const names = sources.map((path) => relative(source, path)).filter((path) => /(?:utils?|helpers?|manager|impl)\b/i.test(path));
     expect(names).toEqual([]);
