@@ -49,7 +49,9 @@ export const TIERS_LEVEL = 15;
  * Adds group records 22 to 26 and 30, groups format 7, records 49 and 52 to 55, image format 11, and the queue changes from 50 on.
  */
 export const MIGRATION_LEVEL = 16;
+/** From this level on, the cluster remembers the placements that an operator chose. */
+export const BALANCER_LEVEL = 17;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
-export const FEATURE_LEVEL = MIGRATION_LEVEL;
+export const FEATURE_LEVEL = BALANCER_LEVEL;
 /** The lowest feature level that this build supports. */
 export const MIN_FEATURE_LEVEL = 1;

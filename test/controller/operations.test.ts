@@ -101,8 +101,8 @@ describe('the feature level', () => {
     });
     const refused = (level: number, input: OperationInput) => refusalOf(() => operationRecords(before, raise(level), input));
     expect(refused(1, allRead(3))).toBe('FEATURE_UPDATE_FAILED: The cluster is at feature level 2 and cannot go back to 1.');
-    expect(refused(17, allRead(18))).toBe(
-      'FEATURE_UPDATE_FAILED: Level 17 is not known to this controller, which supports levels up to 16. Upgrade all brokers first.',
+    expect(refused(18, allRead(19))).toBe(
+      'FEATURE_UPDATE_FAILED: Level 18 is not known to this controller, which supports levels up to 17. Upgrade all brokers first.',
     );
     expect(refused(3, one(2))).toBe('FEATURE_UPDATE_FAILED: Broker 4 supports levels up to 2. Upgrade it first.');
     expect(refused(3, one(undefined))).toBe(

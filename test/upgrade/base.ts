@@ -18,6 +18,7 @@ export const BASES: ReadonlyMap<number, string> = new Map([
   [13, '114c29bb6cd8956a78c063ef0a109e35b74330d0'],
   [14, '94ad58a017f7802a2de413aa63410752801f7658'],
   [15, '5ffbcf05642d3e2159dbbbba1b697caf27741a29'],
+  [16, 'de0384055168501c7aed0303cdfe9e0881440eee'],
 ]);
 /** CI upgrades from this level. */
 export const PREVIOUS_LEVEL = FEATURE_LEVEL - 1;
