@@ -6,7 +6,7 @@
 import { assert, must, unreachable } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import { type MetricsSubscriptionRecord, noMetricsSubscriptions, withMetricsSubscription } from './client-metrics.ts';
-import { KAFKA_PARITY_LEVEL } from './feature-levels.ts';
+import { BALANCER_LEVEL, KAFKA_PARITY_LEVEL } from './feature-levels.ts';
 import { type GroupConfigsRecord, noGroupConfigs, withGroupConfigs } from './group-configs.ts';
 import {
   ALL_ROLES,
@@ -22,6 +22,7 @@ import { withLagging, withoutBroker } from './lagging.ts';
 import { applyLinkRecord } from './links.ts';
 import { asCreated, committed, failed, leavingOf, recovered, targeted, withoutTarget } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
+import { withMoveReason, withPin } from './placements.ts';
 import type {
   AddPartitionsRecord,
   BrokerConfigRecord,
@@ -74,6 +75,7 @@ class ImageBuilder {
   readonly #before: MetadataImage;
   #clusterId: ClusterId | undefined;
   #featureLevel: number;
+  #formedAtLevel: number | undefined;
   #brokers: ReadonlyMap<BrokerId, BrokerRegistration>;
   #brokerConfigs: MetadataImage['brokerConfigs'];
   #groupConfigs: MetadataImage['groupConfigs'];
@@ -104,6 +106,7 @@ class ImageBuilder {
     this.#before = image;
     this.#clusterId = image.clusterId;
     this.#featureLevel = image.featureLevel;
+    this.#formedAtLevel = image.formedAtLevel;
     this.#brokers = image.brokers;
     this.#brokerConfigs = image.brokerConfigs;
     this.#groupConfigs = image.groupConfigs;
@@ -139,6 +142,7 @@ class ImageBuilder {
         return;
       case 'clusterFormed':
         assert(this.#clusterId === undefined || this.#clusterId === record.clusterId, 'a cluster has one id', record);
+        if (this.#clusterId === undefined && this.#featureLevel >= BALANCER_LEVEL) this.#formedAtLevel = this.#featureLevel;
         this.#clusterId = record.clusterId;
         this.#nextReplicaId = Math.max(this.#nextReplicaId, record.nextReplicaId);
         return;
@@ -234,6 +238,14 @@ class ImageBuilder {
       case 'setTargets':
         this.#setTargets(record);
         return;
+      case 'moveReason':
+        this.#changeReplicas(record.topicId, record.partition, (partition) => withMoveReason(partition, record.reason));
+        return;
+      case 'pinPartitions':
+        for (const number of record.partitions) {
+          this.#changeReplicas(record.topicId, number, (partition) => withPin(partition, record.pinned));
+        }
+        return;
       case 'clearTarget':
         this.#changeReplicas(record.topicId, record.partition, withoutTarget);
         return;
@@ -269,6 +281,7 @@ class ImageBuilder {
       index,
       clusterId: this.#clusterId,
       featureLevel: this.#featureLevel,
+      formedAtLevel: this.#formedAtLevel,
       brokers: this.#brokers,
       brokerConfigs: this.#brokerConfigs,
       groupConfigs: this.#groupConfigs,

@@ -1,8 +1,8 @@
 /**
  * The binary encoding of a complete image. It is used by the StateStore, and for followers that are further behind than the log reaches.
  *
- *   u8 format (11, or 10 below feature level 16, 9 below 15, 8 below 14, 7 below 13, 6 below 10, 5 below 9, 4 below 8, 3 below 5,
- *     2 below 3, 1 below 2)
+ *   u8 format (12, or 11 below feature level 17, 10 below 16, 9 below 15, 8 below 14, 7 below 13, 6 below 10, 5 below 9, 4 below 8,
+ *     3 below 5, 2 below 3, 1 below 2)
  *   varint index, u8 formed, [uuid clusterId], varint featureLevel, varint nextReplicaId, varint nextProducerId
  *   varint brokers, for each by id:
  *     the body of a registerBroker record, u8 fenced
@@ -22,6 +22,7 @@
  *     from format 6: the lagging replicas, as in lagging.ts
  *     from format 10: its source, as in restores.ts
  *     from format 11: its mirror, as in links.ts
+ *     from format 12: its pinned partitions and the reasons for its moves, as in placements.ts
  *   from format 3:
  *     u8 hasControllers, [replicas wanted, voters, others], encoded as in the records setControllers and controllerMembers
  *     u8 hasRecovery, [the quorum's last recovery], encoded as in the record quorumRecovered but without nextProducerId
@@ -29,6 +30,7 @@
  *   from format 6: the highest schema ids, as in schema-ids.ts, and the settings of groups, as in group-configs.ts
  *   from format 10: the cluster's restore and the tombstones, as in restores.ts
  *   from format 11: the subscriptions to clients' metrics, as in client-metrics.ts, and the links, as in links.ts
+ *   from format 12: varint formedAtLevel (0 if the cluster was formed below feature level 17)
  *
  * A partition's `replicas` are: varint count, for each: varint replicaId, varint index into the d disks.
  *
@@ -40,6 +42,7 @@ import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../ba
 import { ByteReader, ByteWriter, MalformedRecordError } from '../rsm/codec.ts';
 import { noMetricsSubscriptions, readMetricsSubscriptions, writeMetricsSubscriptions } from './client-metrics.ts';
 import {
+  BALANCER_LEVEL,
   JOBS_LEVEL,
   KAFKA_PARITY_LEVEL,
   MACHINES_LEVEL,
@@ -67,6 +70,7 @@ import { readLagging, writeLagging } from './lagging.ts';
 import { readLinks, readMirror, writeLinks, writeMirror } from './links.ts';
 import { asCreated } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
+import { readPlacements, writePlacements } from './placements.ts';
 import {
   readBrokerState,
   readFeatureLevel,
@@ -101,6 +105,7 @@ const TEAMS_FORMAT = 8;
 const JOBS_FORMAT = 9;
 const TIERS_FORMAT = 10;
 const MIGRATION_FORMAT = 11;
+const BALANCER_FORMAT = 12;
 
 function formatOf(featureLevel: number): number {
   // Brokers of an earlier release cannot read later formats, and such brokers may exist until the feature level is raised.
@@ -113,7 +118,8 @@ function formatOf(featureLevel: number): number {
   if (featureLevel < TEAMS_LEVEL) return WORKERS_FORMAT;
   if (featureLevel < JOBS_LEVEL) return TEAMS_FORMAT;
   if (featureLevel < TIERS_LEVEL) return JOBS_FORMAT;
-  return featureLevel < MIGRATION_LEVEL ? TIERS_FORMAT : MIGRATION_FORMAT;
+  if (featureLevel < MIGRATION_LEVEL) return TIERS_FORMAT;
+  return featureLevel < BALANCER_LEVEL ? MIGRATION_FORMAT : BALANCER_FORMAT;
 }
 
 export function encodeImage(image: MetadataImage): Uint8Array {
@@ -138,13 +144,14 @@ export function encodeImage(image: MetadataImage): Uint8Array {
   if (format >= TIERS_FORMAT) writeRestores(w, image);
   if (format >= MIGRATION_FORMAT) writeMetricsSubscriptions(w, image.metricsSubscriptions);
   if (format >= MIGRATION_FORMAT) writeLinks(w, image.links);
+  if (format >= BALANCER_FORMAT) w.varint(image.formedAtLevel ?? 0);
   return w.finish();
 }
 
 export function decodeImage(bytes: Uint8Array): MetadataImage {
   const r = new ByteReader(bytes);
   const format = r.u8();
-  if (format < FIRST_FORMAT || format > MIGRATION_FORMAT)
+  if (format < FIRST_FORMAT || format > BALANCER_FORMAT)
     throw new MalformedRecordError(`Metadata checkpoint format ${format} is newer than this broker supports. Upgrade the broker.`);
   const index = r.varint();
   const clusterId = r.u8() === 0 ? undefined : (r.uuid() as ClusterId);
@@ -173,11 +180,13 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
   const restores = format >= TIERS_FORMAT ? readRestores(r) : {};
   const metricsSubscriptions = format >= MIGRATION_FORMAT ? readMetricsSubscriptions(r) : noMetricsSubscriptions;
   const links = format >= MIGRATION_FORMAT ? readLinks(r) : undefined;
+  const formedAtLevel = format >= BALANCER_FORMAT ? r.varint() : 0;
   r.end();
   const numbers = { index, featureLevel, nextReplicaId, nextProducerId };
   return {
     ...numbers,
     clusterId,
+    formedAtLevel: formedAtLevel === 0 ? undefined : formedAtLevel,
     brokers,
     brokerConfigs,
     groupConfigs,
@@ -263,6 +272,7 @@ function writeTopic(w: ByteWriter, topic: TopicImage, format: number): void {
   if (format < MIGRATION_FORMAT) return;
   w.u8(topic.mirror === undefined ? 0 : 1);
   if (topic.mirror !== undefined) writeMirror(w, topic.mirror);
+  if (format >= BALANCER_FORMAT) writePlacements(w, topic.partitions);
 }
 
 function writeMoves(w: ByteWriter, { configuration, targetEpoch, target, failed }: PartitionImage, disks: DiskTable): void {
@@ -332,7 +342,8 @@ function readTopic(r: ByteReader, format: number): TopicImage {
   const partitions = Array.from({ length: r.count(4) }, (_, partition) => readPartition(r, partition, disks, format));
   const topic = { topicId, name, configs, partitions: format >= KAFKA_PARITY_FORMAT ? readLagging(r, partitions) : partitions };
   const restored = format >= TIERS_FORMAT && r.u8() === 1 ? { ...topic, source: readSource(r) } : topic;
-  return format >= MIGRATION_FORMAT && r.u8() === 1 ? { ...restored, mirror: readMirror(r) } : restored;
+  const mirrored = format >= MIGRATION_FORMAT && r.u8() === 1 ? { ...restored, mirror: readMirror(r) } : restored;
+  return format >= BALANCER_FORMAT ? { ...mirrored, partitions: readPlacements(r, mirrored.partitions) } : mirrored;
 }
 
 function readPartition(r: ByteReader, partition: number, disks: readonly Disk[], format: number): PartitionImage {

@@ -49,7 +49,10 @@ export const TIERS_LEVEL = 15;
  * Adds group records 22 to 26 and 30, groups format 7, records 49 and 52 to 55, image format 11, and the queue changes from 50 on.
  */
 export const MIGRATION_LEVEL = 16;
-/** From this level on, the cluster remembers the placements that an operator chose. */
+/**
+ * From this level on, the cluster remembers the placements that an operator chose, and the balancer does more than restore lost replicas.
+ * Adds records 56 and 57 and image format 12.
+ */
 export const BALANCER_LEVEL = 17;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
 export const FEATURE_LEVEL = BALANCER_LEVEL;

@@ -5,6 +5,7 @@
 
 import { type Domains, domainsOf } from '../base/failure-domains.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
+import type { MoveReason } from '../base/move-reasons.ts';
 import type { MetricsSubscriptions } from './client-metrics.ts';
 import type { GroupConfigs } from './group-configs.ts';
 import type { Links, MirrorImage } from './links.ts';
@@ -17,6 +18,11 @@ export interface MetadataImage extends RestoresImage {
   readonly index: number;
   readonly clusterId: ClusterId | undefined;
   readonly featureLevel: number;
+  /**
+   * The feature level at which the cluster was formed. Undefined if that was below 17. Some defaults are safer in new clusters, and an
+   * upgrade must not change them in existing ones.
+   */
+  readonly formedAtLevel?: number | undefined;
   readonly brokers: ReadonlyMap<BrokerId, BrokerRegistration>;
   /** Settings by broker. The key `undefined` holds the cluster-wide defaults. */
   readonly brokerConfigs: ReadonlyMap<BrokerId | undefined, ReadonlyMap<string, string>>;
@@ -153,6 +159,8 @@ export interface PartitionImage {
   readonly failed: readonly ReplicaId[];
   /** The brokers whose replicas are not in sync, sorted. Not set if there are none, or below feature level 9. See lagging.ts. */
   readonly lagging?: readonly BrokerId[];
+  /** Set if an operator chose the partition's brokers, from feature level 17. The balancer then moves it only to keep it safe. */
+  readonly pinned?: true;
   /** The leader as last reported. `leaderEpoch` never decreases. */
   readonly leader: BrokerId | undefined;
   readonly leaderEpoch: number;
@@ -189,6 +197,8 @@ export interface ReplicaTarget {
    * target.
    */
   readonly leaving: readonly ReplicaAssignment[];
+  /** Why the balancer set this target. Not set for other targets, or below feature level 17. */
+  readonly reason?: MoveReason;
 }
 
 export interface ReplicaAssignment {
@@ -206,7 +216,7 @@ export interface MetadataDelta {
   readonly changedConfigs: readonly TopicImage[];
   /** Partitions whose leader or epoch changed. */
   readonly changedLeaders: readonly { readonly topic: TopicImage; readonly partition: PartitionImage }[];
-  /** Existing partitions whose replicas, target or failed replicas changed. */
+  /** Existing partitions whose replicas, target, pin or failed replicas changed. */
   readonly changedReplicas: readonly { readonly topic: TopicImage; readonly partition: PartitionImage }[];
   /** Existing topics in which the lagging replicas of a partition changed. */
   readonly changedLagging: readonly TopicImage[];

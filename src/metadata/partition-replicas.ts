@@ -100,6 +100,7 @@ export function sameReplicas(a: PartitionImage, b: PartitionImage): boolean {
   return (
     a.groupGeneration === b.groupGeneration &&
     a.owedReplicas === b.owedReplicas &&
+    a.pinned === b.pinned &&
     a.targetEpoch === b.targetEpoch &&
     a.configuration.index === b.configuration.index &&
     a.configuration.term === b.configuration.term &&
@@ -112,7 +113,7 @@ export function sameReplicas(a: PartitionImage, b: PartitionImage): boolean {
 
 function sameTarget(a: ReplicaTarget | undefined, b: ReplicaTarget | undefined): boolean {
   if (a === undefined || b === undefined) return a === b;
-  return sameList(a.replicas, b.replicas, sameReplica) && sameList(a.leaving, b.leaving, sameReplica);
+  return a.reason === b.reason && sameList(a.replicas, b.replicas, sameReplica) && sameList(a.leaving, b.leaving, sameReplica);
 }
 
 function sameReplica(a: ReplicaAssignment, b: ReplicaAssignment): boolean {

@@ -53,6 +53,7 @@
  *   49    metricsSubscription  From feature level 16. See client-metrics.ts.
  *   52 to 54                   From feature level 16: links and mirrors (see links.ts)
  *   55    addCopiedAcl         From feature level 16. See security-records.ts.
+ *   56 and 57                  From feature level 17: pinned partitions, and the reasons for moves (see placements.ts)
  *
  * `replicas` is: varint count, for each: varint replicaId, varint brokerId, uuid directoryId.
  *
@@ -85,6 +86,7 @@ import {
 } from './image.ts';
 import { type LaggingRecord, laggingBodies } from './lagging.ts';
 import { type LinkRecord, linkBodies, type TopicMirrorRecord } from './links.ts';
+import { type PlacementRecord, placementBodies } from './placements.ts';
 import { type RestoresRecord, restoresBodies, type TopicSourceRecord } from './restores.ts';
 import type { SchemaIdsRecord } from './schema-ids.ts';
 import { type SecurityRecord, securityBodies } from './security-records.ts';
@@ -125,6 +127,7 @@ export type MetadataRecord =
   | RestoresRecord
   | LinkRecord
   | TopicMirrorRecord
+  | PlacementRecord
   | SecurityRecord;
 
 export interface RegisterBrokerRecord extends BrokerRegistrationInfo {
@@ -402,6 +405,7 @@ const bodies: BodyCodecs<MetadataRecord> = {
   ...restoresBodies,
   ...metricsSubscriptionBodies,
   ...linkBodies,
+  ...placementBodies,
   brokerMachine: {
     number: 35,
     write: (w, r) => w.varint(r.brokerId).string(r.machine),

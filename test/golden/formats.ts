@@ -66,6 +66,7 @@ import { linkMarkFormats } from './link-marks.ts';
 import { linkFormats } from './links.ts';
 import { NUMBERED_FRAMES } from './numbered-frames.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
+import { placementFormats } from './placements.ts';
 import { fenceFormats } from './queue-fences.ts';
 import { queueFormats } from './queues.ts';
 import { restoreFormats } from './restores.ts';
@@ -199,6 +200,7 @@ export const formats: readonly Format[] = [
   ...featureLevelFormats,
   ...restoreFormats,
   ...clientMetricsFormats,
+  ...placementFormats,
   ...linkFormats,
   ...linkMarkFormats,
   ...queueFormats,
