@@ -192,7 +192,9 @@ function metricsTable(): string {
   ].join('\n');
 }
 
-function defaultOf({ default: text }: ConfigKey): string {
+function defaultOf({ key, default: text, followsMemory }: ConfigKey): string {
+  if (key === 'flotilla.broker.replicas.max') return '[by memory](../operations.md#memory)';
+  if (followsMemory === true) return `\`${text}\`, or [less](../operations.md#memory)`;
   if (text === undefined || text === '') return 'none';
   return text === String(Number.MAX_SAFE_INTEGER) ? 'no limit' : `\`${text}\``;
 }

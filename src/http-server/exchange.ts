@@ -11,6 +11,8 @@ import type { HttpResponse } from './routes.ts';
 export const MAX_BODY_BYTES = 16 * 1024 * 1024;
 /** The limit on one listener for all such bodies, and for incomplete lines, objects and WebSocket messages. */
 export const MAX_HELD_BYTES = 8 * MAX_BODY_BYTES;
+/** That limit never shrinks below this, so that the largest body leaves room for others. */
+export const MIN_HELD_BYTES = 2 * MAX_BODY_BYTES;
 /** How long a client may pause while it sends such a body, or while it reads a response. */
 export const STALL_TIMEOUT_MS = 30_000;
 /** A response is written in pieces of this size, which shows whether a slow client is still reading. */

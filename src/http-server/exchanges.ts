@@ -3,7 +3,7 @@ import type { IncomingMessage } from 'node:http';
 import { FlotillaError } from '../base/errors.ts';
 import { RequestMemory } from '../base/request-memory.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
-import { clientDisconnected, Exchange, type ExchangeLimits, MAX_HELD_BYTES, STALL_TIMEOUT_MS } from './exchange.ts';
+import { clientDisconnected, Exchange, type ExchangeLimits, MAX_HELD_BYTES, MIN_HELD_BYTES, STALL_TIMEOUT_MS } from './exchange.ts';
 import type { HttpResponse } from './routes.ts';
 
 /** Everything that a listener serves besides its probes. */
@@ -14,6 +14,8 @@ export interface Site {
   readonly maxConnections: number;
   /** See {@link ExchangeLimits}. */
   readonly sharedMemory?: ExchangeLimits['sharedMemory'];
+  /** The factor for {@link MAX_HELD_BYTES} in a process with little memory. Default: 1. */
+  readonly budgetScale?: number;
   has(url: string): boolean;
   /** Whether a link on any other site may lead here. */
   isPublic(request: IncomingMessage): boolean;
@@ -33,7 +35,8 @@ export class Exchanges {
 
   constructor(site: Site) {
     this.#site = site;
-    const memory = new RequestMemory(nodeEnvironment, () => MAX_HELD_BYTES);
+    const maxHeldBytes = Math.max(MAX_HELD_BYTES * (site.budgetScale ?? 1), MIN_HELD_BYTES);
+    const memory = new RequestMemory(nodeEnvironment, () => maxHeldBytes);
     this.#bounds = { memory, sharedMemory: site.sharedMemory, stallTimeoutMs: STALL_TIMEOUT_MS };
   }
 

@@ -7,7 +7,7 @@ import type { HttpRequest } from '../http-server/routes.ts';
 /** What a listener needs for the console, the REST API and the schema registry. */
 export interface SiteOptions {
   readonly listener: string;
-  readonly config: Pick<BrokerConfig, 'http'>;
+  readonly config: Pick<BrokerConfig, 'http' | 'budgetScale'>;
   readonly guard: {
     loginOf(listener: string, request: Pick<HttpRequest, 'caller' | 'authorization' | 'signal'>): Promise<Login>;
     challengesOf(listener: string): readonly string[];

@@ -46,6 +46,7 @@ export class BrokerSite implements Site {
   readonly role = 'broker';
   readonly allowedOrigins: readonly string[];
   readonly maxConnections: number;
+  readonly budgetScale: number;
   readonly sharedMemory = () => this.#options.served()?.broker.admission.memory;
   readonly #options: SiteOptions;
   readonly #log: Logger;
@@ -53,6 +54,7 @@ export class BrokerSite implements Site {
   constructor(options: SiteOptions, log: Logger) {
     this.#options = options;
     this.#log = log;
+    this.budgetScale = options.config.budgetScale;
     this.allowedOrigins = options.config.http.allowedOrigins;
     this.maxConnections = options.config.http.maxConnections;
   }

@@ -30,6 +30,8 @@ type Frame = MessageShape<typeof PeerFrameSchema>;
 export interface PeerLaneOptions {
   readonly peer: Peer;
   readonly lane: Lane;
+  /** The factor for {@link MAX_BUFFERED_BYTES}. It does not apply to heartbeats. Default: 1. */
+  readonly budgetScale?: number | undefined;
   readonly channel: RpcChannel;
   readonly headers: Readonly<Record<string, string>>;
   readonly environment: Environment;
@@ -57,8 +59,11 @@ export class PeerLane {
   private readonly cancelTimers: Timers;
   /** The last logged code, so that a failure that repeats every second is logged once. */
   private logged: string | undefined;
+  private readonly maxQueuedBytes: number;
 
   constructor(options: PeerLaneOptions) {
+    const { lane, budgetScale = 1 } = options;
+    this.maxQueuedBytes = MAX_BUFFERED_BYTES[lane] * (lane === 'heartbeat' ? 1 : budgetScale);
     this.options = options;
     this.cancelTimers = new Timers(options.environment);
   }
@@ -110,7 +115,8 @@ export class PeerLane {
   send(parts: readonly Uint8Array[]): boolean {
     if (this.stream === undefined || !this.isConnected) return false;
     const length = lengthOf(parts);
-    if (this.isBlocked && this.queuedBytes + length > MAX_BUFFERED_BYTES[this.options.lane]) return false;
+    // An empty queue takes a frame of any size, because a single batch may be larger than the limit.
+    if (this.isBlocked && this.queuedBytes > 0 && this.queuedBytes + length > this.maxQueuedBytes) return false;
     for (const part of parts) retain(part);
     if (!this.isBlocked) {
       this.isBlocked = !write(this.stream, parts);

@@ -17,6 +17,8 @@ export interface RpcPeerTransportOptions {
   readonly connect: Connect;
   readonly environment: Environment;
   readonly log: Logger;
+  /** The factor for the lanes' queues on a broker with little memory. Default: 1. */
+  readonly budgetScale?: number;
 }
 
 /** How many refusals are remembered so that each is logged once. At this limit they are forgotten and logged again. */
@@ -140,10 +142,11 @@ export class RpcPeerTransport implements PeerTransport {
   }
 
   private lane(peer: Peer, lane: Lane): PeerLane {
-    const { identity, connect, environment, log } = this.options;
+    const { identity, connect, environment, log, budgetScale } = this.options;
     return new PeerLane({
       peer,
       lane,
+      budgetScale,
       channel: connect(peer.address),
       headers: peerHeaders(identity, peer),
       environment,

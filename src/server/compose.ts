@@ -60,7 +60,7 @@ export async function composeBroker(
     openStateStore: async (path) => (await import('../platform/state-store.ts')).openLevelStore(path),
     remote: await remoteOf(config),
     ...brokerDials((listener) => tls?.calling(listener), log),
-    createTransport: (options) => new RpcPeerTransport(options),
+    createTransport: (options) => new RpcPeerTransport({ ...options, budgetScale: config.budgetScale }),
     serve: ({ listeners, service, logins, quotas, operations }) => {
       guard.logins = logins;
       let served: BrokerOperations | undefined;

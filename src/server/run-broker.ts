@@ -7,12 +7,15 @@ import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
 import { nativeCrc } from '../platform/native-crc.ts';
+import { watchBuffers } from '../platform/process/buffer-watch.ts';
 import { composeBroker } from './compose.ts';
 import { explainDirectory } from './data-directory.ts';
 import type { Parent } from './processes/parent.ts';
 
 /** The compile cache is saved this long after the broker is ready, so that saving does not slow the start. */
 const SAVE_COMPILED_MS = 2_000;
+/** With budgets this small, the buffers that V8 has not collected yet could take more memory than all budgets together. */
+const COLLECTS_EARLY_SCALE = 1 / 4;
 const SLOW_CHECKSUMS =
   'The package @node-rs/crc32 does not load, so checksums run in JavaScript. On Windows, install the Visual C++ Redistributable. Elsewhere, install Flotilla again on this machine.';
 
@@ -41,6 +44,7 @@ export async function runBroker(run: BrokerRun): Promise<void> {
   const fatal = (thrown: unknown) => endWith(explainDirectory(thrown, config.dataDirectory), run);
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
+  if (config.budgetScale <= COLLECTS_EARLY_SCALE) watchBuffers();
   if (nativeCrc === undefined) log.warn('checksums.slow', { reason: SLOW_CHECKSUMS });
   try {
     const guard = new HttpGuard(config);

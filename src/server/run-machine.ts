@@ -3,7 +3,7 @@ import { loadConfig } from '../broker/config/config.ts';
 import { type ConfigSources, readSettings } from '../broker/config/sources.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
 import type { Parent } from './processes/parent.ts';
-import { configOf, planThisMachine } from './processes/this-machine.ts';
+import { configOf, planThisMachine, withMemoryLimits } from './processes/this-machine.ts';
 
 export interface MachineRun {
   readonly sources: ConfigSources;
@@ -14,9 +14,10 @@ export interface MachineRun {
 }
 
 /** Resolves after a clean stop. Throws INVALID_CONFIG, DATA_DIRECTORY, LISTENER or a `ProcessFailure`. */
-export async function runMachine({ sources, log, parent, signal }: MachineRun): Promise<void> {
-  const config = loadConfig(sources);
+export async function runMachine({ sources: given, log, parent, signal }: MachineRun): Promise<void> {
+  const config = loadConfig(given);
   const plan = planThisMachine(config);
+  const sources = withMemoryLimits(given, plan);
   const [first = config] = plan.processes.map((planned) => configOf(sources, planned));
   for (const { event, reason } of [...readSettings(sources).warnings, ...plan.warnings]) log.warn(event, { reason });
   const needsWorker = parent && (() => parent.send({ type: 'needs-worker' }));

@@ -72,6 +72,8 @@ export interface StorageSettings {
   readonly crowdedLogs?: number;
   /** The memory for those tails in bytes. Default: 64 MiB. */
   readonly heldTailsMemory?: number;
+  /** Below 1 on a broker with little memory, where fewer committed entries may wait for their segments. Default: 1. */
+  readonly budgetScale?: number;
   /** The space for them in shared files, in bytes (tails/shared-tails.ts). Default: 1 GiB. */
   readonly sharedTailsBytes?: number;
   /** Whether the feature level allows bare logs and shared tails. It is read on each use. Default: false. */
@@ -210,6 +212,7 @@ export class BrokerStorage implements Storage {
         return opened.directories.count > crowdedLogs;
       },
       maxMemory: heldTailsMemory,
+      budgetScale: settings.budgetScale,
       get shared() {
         return this.isOn && settings.sharesFiles === true && tails.hasRoom ? tails : undefined;
       },

@@ -158,6 +158,7 @@ async function openDirectory(
       ...walSettings(config),
       manyLogs: config.tailsMinReplicas,
       heldTailsMemory: config.tailsMemoryBytes,
+      budgetScale: config.budgetScale,
       sharedTailsBytes: config.tailsDiskBytes,
       get sharesFiles() {
         return metadata.image.featureLevel >= SHARED_FILES_LEVEL;

@@ -139,6 +139,7 @@ function admissionOf({ options, dynamic, host, raft, parts }: AssemblyContext): 
   const admission = new Admission({
     environment: options.environment,
     limits: () => dynamic.now.connections,
+    budgetScale: options.config.budgetScale,
     // Clients of a stalled disk must get their refusals, which send them to the new leaders.
     isDiskBehind: () => host.pendingDiskBytes > raft.maxPendingDiskBytes * DISK_SHARE && !host.diskStalls,
     isDiskSlow: () => !host.isDiskFresh(options.config.nodeId),

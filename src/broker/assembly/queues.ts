@@ -42,5 +42,5 @@ export function assembleQueues(
     },
     appendDeadLetters: (...letters) => writeDeadLetters(cluster, ...letters),
   };
-  return new QueueHost(context, cluster.broker.partitions, new BatchCache(compute));
+  return new QueueHost(context, cluster.broker.partitions, new BatchCache(compute, options.config.budgetScale));
 }

@@ -13,7 +13,7 @@ import { type ClientMetricsConfig, clientMetricsConfig } from './client-metrics.
 import { type ConnectionConfig, connectionConfig } from './connections.ts';
 import { type GroupConfig, groupConfig } from './groups.ts';
 import { type HttpConfig, httpConfig } from './http.ts';
-import { type BrokerKey, brokerKeys } from './keys.ts';
+import { type BrokerKey, brokerKeys, FULL_DEDUPE_BUFFER_BYTES } from './keys.ts';
 import { type LinkLimits, linkLimits } from './link-limits.ts';
 import {
   type Endpoint,
@@ -26,6 +26,7 @@ import {
   type QuorumVoter,
 } from './listeners.ts';
 import { machineOf } from './machine.ts';
+import { AMPLE_MEMORY, budgetScaleOf } from './memory.ts';
 import { allOf, unknownTopicKeys } from './names.ts';
 import { noEffectTopicKey } from './no-effect-topic-keys.ts';
 import { processesOf } from './processes.ts';
@@ -83,6 +84,11 @@ export interface TopicConfig {
 /** How this broker cleans compacted logs. */
 export interface CleanerConfig {
   readonly dedupeBufferBytes: number;
+  /**
+   * The buffer may grow to this size if a single segment needs it. A broker with more memory may have written that segment. It equals
+   * `dedupeBufferBytes` if the operator has set that.
+   */
+  readonly maxDedupeBufferBytes: number;
   readonly ioBytesPerSecond: number;
   readonly backoffMs: number;
 }
@@ -111,6 +117,10 @@ export interface BrokerConfig {
   readonly machine: string | undefined;
   /** How many brokers `flotilla start` runs from this configuration. */
   readonly processes: number | 'auto';
+  /** The factor for the memory budgets that have no setting, from 1/8 to 1 (memory.ts). It is fixed while the broker runs. */
+  readonly budgetScale: number;
+  /** The most partition replicas that this broker accepts. */
+  readonly maxReplicas: number;
   readonly numPartitions: number;
   readonly defaultReplicationFactor: number;
   /** Whether a topic is created when a Kafka client first uses it. */
@@ -168,7 +178,7 @@ export interface BrokerConfig {
 /** Reads and validates the configuration of a broker. Throws INVALID_CONFIG, which lists all invalid settings. */
 export function loadConfig(sources: ConfigSources): BrokerConfig {
   const { settings, problems } = readSettings(sources);
-  const config = fromSettings(settings, problems);
+  const config = fromSettings(settings, budgetScaleOf(sources.memory ?? AMPLE_MEMORY), problems);
   refuseWithoutStore(config);
   return config;
 }
@@ -179,10 +189,10 @@ export function overlaid(config: BrokerConfig, layers: readonly ConfigLayer[]): 
     const layer = layers.find(([, given]) => given.has(setting.key));
     return layer === undefined ? setting : { ...setting, value: layer[1].get(setting.key), source: layer[0] };
   });
-  return fromSettings(settings);
+  return fromSettings(settings, config.budgetScale);
 }
 
-function fromSettings(settings: readonly EffectiveSetting[], known: readonly string[] = []): BrokerConfig {
+function fromSettings(settings: readonly EffectiveSetting[], budgetScale: number, known: readonly string[] = []): BrokerConfig {
   const values = new Map<string, ConfigValue>();
   const problems = [...known];
   for (const { key, value, secret } of settings) {
@@ -194,7 +204,7 @@ function fromSettings(settings: readonly EffectiveSetting[], known: readonly str
     }
   }
   if (problems.length > 0) throw new FlotillaError('INVALID_CONFIG', allOf(problems));
-  return assemble(new Values(values), settings);
+  return assemble(new Values(values), settings, budgetScale);
 }
 
 /** Applies a topic's settings to the broker's defaults. Throws INVALID_CONFIG, which names the correct key or the allowed values. */
@@ -355,8 +365,9 @@ class Values {
   }
 }
 
-function assemble(values: Values, settings: readonly EffectiveSetting[]): BrokerConfig {
+function assemble(values: Values, settings: readonly EffectiveSetting[], budgetScale: number): BrokerConfig {
   const { number, text, list } = values;
+  const isDedupeBufferSet = settings.some(({ key, source }) => key === 'log.cleaner.dedupe.buffer.size' && source !== 'default');
   return checked(
     withOwnVoter({
       nodeId: number('node.id') as BrokerId,
@@ -368,6 +379,8 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       rack: text('broker.rack') || undefined,
       machine: machineOf(text('broker.machine')),
       processes: processesOf(text('broker.processes')),
+      budgetScale,
+      maxReplicas: number('flotilla.broker.replicas.max'),
       numPartitions: number('num.partitions'),
       defaultReplicationFactor: number('default.replication.factor'),
       autoCreateTopics: text('auto.create.topics.enable') === 'true',
@@ -376,6 +389,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[]): Broker
       keySampling: text('flotilla.key.sampling.enable') === 'true',
       cleaner: {
         dedupeBufferBytes: number('log.cleaner.dedupe.buffer.size'),
+        maxDedupeBufferBytes: isDedupeBufferSet ? number('log.cleaner.dedupe.buffer.size') : FULL_DEDUPE_BUFFER_BYTES,
         ioBytesPerSecond: number('log.cleaner.io.max.bytes.per.second'),
         backoffMs: number('log.cleaner.backoff.ms'),
       },

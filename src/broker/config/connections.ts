@@ -48,6 +48,7 @@ export const connectionKeys = [
     key: 'flotilla.kafka.memory.bytes',
     type: 'bytes',
     default: '256MiB',
+    followsMemory: true,
     min: 1024 * 1024,
     dynamic: true,
     doc: 'Memory for the pending requests of all Kafka connections, gRPC produce streams and large HTTP bodies together. When it is full, large requests wait for their turn. The same amount is allowed for responses to Kafka clients. Beyond that, Fetch responses shrink, and at 1.5 times that they wait. Fetch sessions may take half as much.',

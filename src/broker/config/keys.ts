@@ -10,6 +10,7 @@ import { groupKeys } from './groups.ts';
 import { httpKeys } from './http.ts';
 import { linkLimitKeys } from './link-limits.ts';
 import { machineKeys } from './machine.ts';
+import { memoryKeys } from './memory.ts';
 import { processKeys } from './processes.ts';
 import { queueKeys } from './queues.ts';
 import { remoteKeys } from './remote.ts';
@@ -23,6 +24,7 @@ export const INT32_MAX = 2_147_483_647;
 const GIB = 2 ** 30;
 export const MIB = 1024 * 1024;
 export const MAX_BATCH_BYTES = 32 * MIB;
+export const FULL_DEDUPE_BUFFER_BYTES = 32 * MIB;
 export const MAX_REPLICAS = 255;
 /** Kafka's limit, which is the size of Java's largest array. */
 export const MAX_RECORD_BYTES = INT32_MAX - 8;
@@ -316,7 +318,8 @@ export const brokerKeys = [
   {
     key: 'log.cleaner.dedupe.buffer.size',
     type: 'bytes',
-    default: '32MiB',
+    default: `${FULL_DEDUPE_BUFFER_BYTES / MIB}MiB`,
+    followsMemory: true,
     min: 1024,
     max: INT32_MAX,
     dynamic: true,
@@ -548,6 +551,7 @@ export const brokerKeys = [
     dynamic: true,
     doc: 'How long one sync of the write-ahead log may take before the broker exits. After 2 seconds, leadership already moves to brokers with responsive disks.',
   },
+  ...memoryKeys,
   ...storageKeys,
   ...remoteKeys,
   ...storeKeys,

@@ -10,16 +10,24 @@ import type { DynamicConfig } from './dynamic-config.ts';
 const PAGE_BYTES = 4096;
 /** Ticks per election timeout. The resolution must be fine enough for randomized timeouts to differ. */
 const ELECTION_TICKS = 10;
+/** One chunk is on its way while another is written. */
+const MIN_SNAPSHOT_WINDOW_CHUNKS = 2;
 
 export function walSettings({ walFileBytes, walFileCount }: BrokerConfig): { readonly walFileBytes: number; readonly walFiles: number } {
   return { walFileBytes: walFileBytes - (walFileBytes % PAGE_BYTES), walFiles: walFileCount };
 }
 
 export function raftSettings(dynamic: DynamicConfig): RaftHostSettings {
-  const { raftElectionTimeoutMs, raftHeartbeatIntervalMs } = dynamic.now;
+  const { raftElectionTimeoutMs, raftHeartbeatIntervalMs, budgetScale } = dynamic.now;
   const tickMs = Math.min(raftHeartbeatIntervalMs, Math.floor(raftElectionTimeoutMs / ELECTION_TICKS));
   return {
     ...defaultRaftHostSettings,
+    maxPendingDiskBytes: defaultRaftHostSettings.maxPendingDiskBytes * budgetScale,
+    maxPendingAppendBytes: defaultRaftHostSettings.maxPendingAppendBytes * budgetScale,
+    maxCatchUpBytes: defaultRaftHostSettings.maxCatchUpBytes * budgetScale,
+    maxInflightBytes: defaultRaftHostSettings.maxInflightBytes * budgetScale,
+    maxWindowBytes: defaultRaftHostSettings.maxWindowBytes * budgetScale,
+    snapshotWindowChunks: Math.max(defaultRaftHostSettings.snapshotWindowChunks * budgetScale, MIN_SNAPSHOT_WINDOW_CHUNKS),
     quiesceAfterMs: 3 * raftHeartbeatIntervalMs,
     tickMs,
     electionTicks: Math.ceil(raftElectionTimeoutMs / tickMs),

@@ -9,6 +9,7 @@ import { HIDDEN, Secret } from '../../base/secret.ts';
 import { kafkaKeyOf } from './kafka.ts';
 import { brokerKeys } from './keys.ts';
 import { loopbackWarning } from './listeners.ts';
+import { AMPLE_MEMORY, defaultFor, type MemoryLimits } from './memory.ts';
 import { probableName, unknownBrokerKey } from './names.ts';
 import { isSecurityKey, listenerSetting } from './security-keys.ts';
 import { topicKeys } from './topic-keys.ts';
@@ -34,6 +35,8 @@ export interface ConfigSources {
   readonly environment?: Readonly<Record<string, string | undefined>>;
   /** `key=value`, as given to --set. */
   readonly set?: readonly string[];
+  /** The limits that the defaults of the memory budgets follow. Default: {@link AMPLE_MEMORY}. */
+  readonly memory?: MemoryLimits;
   /** Warnings that came up while the sources were read. */
   readonly warnings?: readonly ConfigWarning[];
 }
@@ -67,8 +70,9 @@ export function readSettings(sources: ConfigSources): ReadSettings {
   const textOf = (key: string) => layers.find(([, given]) => given.has(key))?.[1].get(key);
   const givenKeys = new Set(layers.flatMap(([, given]) => [...given.keys()]));
   const ofListeners = [...givenKeys].flatMap((key) => (listenerSetting(key) === undefined ? [] : (rowOf(key) ?? [])));
+  const { memory = AMPLE_MEMORY } = sources;
   const settings = [
-    ...brokerKeys.map((row) => settingOf(row, layers)),
+    ...brokerKeys.map((row) => settingOf({ ...row, default: defaultFor(row, memory) }, layers)),
     ...ofListeners.map((row) => settingOf(row, layers)).filter(({ value }) => value !== undefined),
   ];
   const others = readOthers(layers, (key) => Boolean(textOf(key)?.trim()));

@@ -46,6 +46,7 @@ export const storageKeys = [
     key: 'flotilla.log.tails.memory.bytes',
     type: 'bytes',
     default: `${MAX_HELD_MEMORY / MIB}MiB`,
+    followsMemory: true,
     min: 0,
     max: INT32_MAX,
     dynamic: false,

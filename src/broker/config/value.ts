@@ -11,6 +11,8 @@ export interface ConfigKey {
   readonly type: ConfigType;
   /** The default as a user would write it. Undefined if there is no default. */
   readonly default: string | undefined;
+  /** True for a memory budget. Its default shrinks on a broker with little memory (memory.ts). */
+  readonly followsMemory?: boolean;
   /** Inclusive, in bytes, milliseconds or plain units. For a list, the number of items. */
   readonly min?: number;
   readonly max?: number;

@@ -361,7 +361,7 @@ export const metrics: readonly Metric[] = [
   {
     name: 'flotilla_disk_pending_bytes',
     type: 'gauge',
-    help: 'Bytes waiting for the disk: unsynced write-ahead log bytes, plus committed bytes that are not in a segment yet. Above 56 MiB, producers wait. Above 64 MiB, the broker rejects records.',
+    help: 'Bytes waiting for the disk: unsynced write-ahead log bytes, plus committed bytes that are not in a segment yet. With full memory budgets, producers wait above 56 MiB. Above 64 MiB, the broker rejects records.',
     labels: [],
     read: whenJoined(({ host }) => host.pendingDiskBytes),
   },

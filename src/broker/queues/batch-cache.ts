@@ -51,10 +51,13 @@ interface CachedRead {
 export class BatchCache {
   readonly compute: Pick<Compute, 'decompress'>;
   readonly #reads = new Set<CachedRead>();
+  readonly #maxBytes: number;
   #bytes = 0;
 
-  constructor(compute: Pick<Compute, 'decompress'>) {
+  /** `budgetScale` shrinks the cache on a broker with little memory. */
+  constructor(compute: Pick<Compute, 'decompress'>, budgetScale = 1) {
     this.compute = compute;
+    this.#maxBytes = CACHE_BYTES * budgetScale;
   }
 
   /** Adds the read if it is new, and counts more bytes for it. */
@@ -62,7 +65,7 @@ export class BatchCache {
     this.drop(read);
     read.bytes += moreBytes;
     for (const oldest of this.#reads) {
-      if (this.#bytes + read.bytes <= CACHE_BYTES) break;
+      if (this.#bytes + read.bytes <= this.#maxBytes) break;
       this.drop(oldest);
     }
     for (const oldest of read.siblings) if (read.siblings.size >= READS_PER_PARTITION) this.drop(oldest);

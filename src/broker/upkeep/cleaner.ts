@@ -73,6 +73,14 @@ async function oldest(log: CleanedLog, [first, ...others]: readonly CleanableSeg
   return header === undefined ? Number.POSITIVE_INFINITY : logTimeOf({ timestamp: header.baseTimestamp }, header);
 }
 
+/** Returns the size of the map for the keys of a dirty range. A pass makes no progress unless the keys of its first segment fit. */
+function keyMapBytes({ segments }: DirtyRange, { dedupeBufferBytes, maxDedupeBufferBytes }: CleanerConfig): number {
+  const records = segments.map(({ base, nextOffset }) => nextOffset - base.offset);
+  const forFirst = Math.min(mapBytesFor(records[0] ?? 0), maxDedupeBufferBytes);
+  const forAll = mapBytesFor(records.reduce((sum, count) => sum + count, 0));
+  return Math.min(forAll, Math.max(dedupeBufferBytes, forFirst));
+}
+
 /** The stable offset stays at the start of the log while producer state is being restored. */
 function cleanableTo(partition: Partition): number {
   const stable = partition.readableTo('read_committed');
@@ -212,12 +220,11 @@ export class Cleaner {
     const { compute, config } = this.#options;
     const { log } = partition.replica;
     const { tombstoneFloor, cleanedTo } = log;
-    const records = dirt.segments.reduce((sum, { base, nextOffset }) => sum + nextOffset - base.offset, 0);
     const endOffset = dirt.segments.at(-1)?.nextOffset ?? 0;
     // A snapshot may have replaced the log and its producer state while the dirty part was being measured.
     if (endOffset > cleanableTo(partition)) return;
     if (!this.pauses.begin(log)) return;
-    const mapBytes = Math.min(config.dedupeBufferBytes, mapBytesFor(records));
+    const mapBytes = keyMapBytes(dirt, config);
     let cleaning: Cleaning | undefined;
     try {
       cleaning = compute.beginCleaning({ mapBytes, tombstoneFloor, transactions: transactionsOf(partition, endOffset) });
@@ -242,7 +249,7 @@ export class Cleaner {
     if (!partition.compaction.compacts) return;
     if (last === undefined) {
       this.#failures++;
-      const advice = `A segment of this log has more keys than fit in memory. Raise log.cleaner.dedupe.buffer.size, which is ${config.dedupeBufferBytes}.`;
+      const advice = `A segment of this log has more keys than fit in memory. Raise log.cleaner.dedupe.buffer.size, which is ${config.maxDedupeBufferBytes}.`;
       this.#options.log.warn('compaction.buffer-too-small', { topic, partition: number, advice });
       return;
     }

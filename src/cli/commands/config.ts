@@ -4,16 +4,16 @@ import { readSettings } from '../../broker/config/sources.ts';
 import { checkRetention } from '../../broker/membership/data-directory.ts';
 import { crc32 } from '../../platform/crc32.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
-import { configOf, planThisMachine } from '../../server/processes/this-machine.ts';
+import { configOf, planThisMachine, withMemoryLimits } from '../../server/processes/this-machine.ts';
 import { type ConfigOptions, readSources } from '../files/config.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
 
 export async function config(session: Session, options: ConfigOptions): Promise<void> {
   const sources = await readSources(options, session.streams.env);
-  const { settings, warnings } = readSettings(sources);
+  const { settings: given, warnings } = readSettings(sources);
   // Reject everything that `start` would reject, except a missing broker id.
-  const hasId = settings.some(({ key, value }) => key === 'node.id' && value !== undefined);
+  const hasId = given.some(({ key, value }) => key === 'node.id' && value !== undefined);
   const withId = hasId ? sources : { ...sources, set: [...(sources.set ?? []), 'node.id=1'] };
   const checked = loadConfig(withId);
   const plan = planThisMachine(checked);
@@ -24,6 +24,7 @@ export async function config(session: Session, options: ConfigOptions): Promise<
     const lines = plan.processes.map(({ id, address, directory }) => `\n  broker ${id} at ${address}, in ${directory}`);
     session.note(`broker.processes: ${plan.machine} would run these brokers:${lines.join('')}`);
   }
+  const { settings } = readSettings(withMemoryLimits(sources, plan));
   if (session.json) {
     return void (await session.out.json(
       settings.map(({ key, value, source, dynamic }) => ({ key, value: value ?? null, source, dynamic })),

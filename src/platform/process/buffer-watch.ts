@@ -2,6 +2,7 @@
  * V8 frees buffers when it collects objects. Work that makes many buffers and few objects, such as copying files, piles up 64 MB of them in
  * each generation before that. The small ones lie in glibc's heap, which keeps that size afterwards.
  */
+import { getHeapStatistics } from 'node:v8';
 import { collect } from './query-heap.ts';
 
 type Collection = 'minor' | 'major';
@@ -32,4 +33,16 @@ export class BufferWatch {
       this.#collect('minor');
     }
   }
+}
+
+const WATCH_INTERVAL_MS = 50;
+
+/** Watches this thread's buffers for as long as it runs. It does not keep the thread alive. */
+export function watchBuffers(): void {
+  const watch = new BufferWatch();
+  const look = () => {
+    const statistics = getHeapStatistics();
+    watch.look(statistics.external_memory, statistics.used_heap_size);
+  };
+  setInterval(look, WATCH_INTERVAL_MS).unref();
 }

@@ -1,5 +1,6 @@
 /** The plan for the machine that this process runs on. */
 import { availableParallelism, totalmem } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
 import type { ConfigSources } from '../../broker/config/sources.ts';
 import { findProcesses } from './directories.ts';
@@ -7,9 +8,20 @@ import { type Plan, type PlannedProcess, planProcesses } from './plan.ts';
 
 /** Throws INVALID_CONFIG or DATA_DIRECTORY. */
 export function planThisMachine(config: BrokerConfig): Plan {
-  // Both values respect the limits of a container or a systemd unit. Without a limit, `constrainedMemory` returns 0 or a huge number.
-  const resources = { cores: availableParallelism(), memoryBytes: Math.min(totalmem(), process.constrainedMemory() || totalmem()) };
+  // Both values respect the limits of a container or a systemd unit.
+  const resources = { cores: availableParallelism(), memoryBytes: machineMemoryBytes() };
   return planProcesses(config, resources, findProcesses(config.dataDirectory));
+}
+
+/** Adds the memory limits of each process of the plan. The processes get equal parts of the machine's memory. */
+export function withMemoryLimits(sources: ConfigSources, { processes }: Plan): ConfigSources {
+  const processBytes = Math.floor(machineMemoryBytes() / processes.length);
+  return { ...sources, memory: { processBytes, heapBytes: getHeapStatistics().heap_size_limit } };
+}
+
+/** Returns the limit of the control group, or else the machine's memory. Without a limit, `constrainedMemory` returns 0 or a huge number. */
+function machineMemoryBytes(): number {
+  return Math.min(totalmem(), process.constrainedMemory() || totalmem());
 }
 
 export function sourcesOf(sources: ConfigSources, { set }: PlannedProcess): ConfigSources {

@@ -46,6 +46,8 @@ export interface HoldSettings {
   readonly isCrowded?: boolean;
   /** The memory for all held tails in bytes. Default: 64 MiB. */
   readonly maxMemory?: number | undefined;
+  /** The factor for the pending bytes at which all logs are written or held. Default: 1. */
+  readonly budgetScale?: number | undefined;
   /** Set while tails may go to shared files. Read on each use. */
   readonly shared?: Pick<SharedTails, 'write'> | undefined;
 }
@@ -131,7 +133,7 @@ export class SegmentWriter {
     this.#pendingBytes += bytes;
     if (!log.isDue) return;
     this.#dirty.add(log);
-    if (this.pendingBytes >= WRITE_ALL_AT_BYTES) this.#writeOrHoldAll();
+    if (this.pendingBytes >= WRITE_ALL_AT_BYTES * (this.#holding.budgetScale ?? 1)) this.#writeOrHoldAll();
     else if (log.pendingBytes >= WRITE_AT_BYTES) this.#write(log);
     this.#startTimer();
   }

@@ -167,7 +167,7 @@ describe('the cleaner', () => {
   let held: number;
   let markerFloors: (number | undefined)[];
 
-  function start(config: { dedupeBufferBytes?: number; ioBytesPerSecond?: number } = {}): void {
+  function start(config: { dedupeBufferBytes?: number; maxDedupeBufferBytes?: number; ioBytesPerSecond?: number } = {}): void {
     const partitions = logs.map((log, partition) => ({
       topic: 'orders',
       partition,
@@ -198,7 +198,13 @@ describe('the cleaner', () => {
       clock: new TrustedClock(environment, log),
       log,
       writtenBytes: () => written,
-      config: { dedupeBufferBytes: 1 << 20, ioBytesPerSecond: FAST, backoffMs: BACKOFF_MS, ...config },
+      config: {
+        dedupeBufferBytes: 1 << 20,
+        maxDedupeBufferBytes: config.dedupeBufferBytes ?? 1 << 20,
+        ioBytesPerSecond: FAST,
+        backoffMs: BACKOFF_MS,
+        ...config,
+      },
     });
     cleaner.start();
   }
@@ -314,6 +320,14 @@ describe('the cleaner', () => {
     expect(log.cleanedTo).toBe(22);
     await pass();
     expect(log.offsets).toHaveLength(30);
+  });
+
+  it('grows a buffer that little memory has shrunk, for a segment that was written with more', async () => {
+    const log = new FakeCleanedLog().add(...Array.from({ length: 30 }, (_, key) => ({ key: `${key % 29}`, value: 'v' })));
+    logs = [log];
+    start({ dedupeBufferBytes: mapBytesFor(15), maxDedupeBufferBytes: mapBytesFor(100) });
+    await pass();
+    expect(log.offsets).toHaveLength(29);
   });
 
   it('logs a single segment that has too many keys, and waits before it retries', async () => {

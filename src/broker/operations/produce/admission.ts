@@ -31,6 +31,8 @@ export interface AdmissionOptions {
   readonly environment: Environment;
   /** The current settings. */
   readonly limits: () => Pick<ConnectionConfig, 'memoryBytes' | 'maxBatchesInFlight'>;
+  /** The factor for {@link MAX_BYTES_IN_FLIGHT} on a broker with little memory. Default: 1. */
+  readonly budgetScale?: number;
   readonly isDiskBehind: () => boolean;
   /** Whether a flush of this broker has been waiting for long. Default: never. */
   readonly isDiskSlow?: () => boolean;
@@ -100,8 +102,10 @@ export class Admission {
   #msSinceStart = 0;
   #check: Timer | undefined;
   #isStopped = false;
+  readonly #budgetScale: number;
 
-  constructor({ environment, limits, isDiskBehind, isDiskSlow = () => false }: AdmissionOptions) {
+  constructor({ environment, limits, isDiskBehind, isDiskSlow = () => false, budgetScale = 1 }: AdmissionOptions) {
+    this.#budgetScale = budgetScale;
     this.#environment = environment;
     this.#isDiskBehind = isDiskBehind;
     this.#isDiskSlow = isDiskSlow;
@@ -165,7 +169,8 @@ export class Admission {
   #hasRoom(sender: Sender, bytes: number): boolean {
     if (this.#ignoresInFlight) return true;
     const shares = this.#busy + 1;
-    if (this.#bytes >= MAX_BYTES_IN_FLIGHT && (sender.bytes + bytes) * shares > MAX_BYTES_IN_FLIGHT / 2) return false;
+    const maxBytes = MAX_BYTES_IN_FLIGHT * this.#budgetScale;
+    if (this.#bytes >= maxBytes && (sender.bytes + bytes) * shares > maxBytes / 2) return false;
     const max = this.#limits().maxBatchesInFlight;
     if (this.#batches < max || sender.batches === 0 || (sender.batches + 1) * shares <= max) return true;
     return this.#batches < 2 * max && sender.isQuiet;

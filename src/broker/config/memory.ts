@@ -1,0 +1,66 @@
+/**
+ * Fits a broker's memory budgets to the memory that it may use. Each budget has a full size, and all of them shrink by one factor. A
+ * single factor keeps their proportions, on which backpressure relies: producers wait before Raft refuses or drops anything.
+ */
+import { type ConfigKey, parseConfigValue } from './value.ts';
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+const INT32_MAX = 2_147_483_647;
+
+/** The memory that one broker process may use. */
+export interface MemoryLimits {
+  /** Its part of the container's limit, or of the machine's memory. */
+  readonly processBytes: number;
+  /** V8's limit on the JavaScript heap. */
+  readonly heapBytes: number;
+}
+
+/** From this much memory on, the budgets have their full size. */
+const FULL_BUDGETS_BYTES = 2048 * MIB;
+/** Budgets shrink in eighths, so that machines of one size agree although each reports slightly less than it has. */
+const SCALE_STEPS = 8;
+
+/** The limits of a simulated broker, and of a configuration that no broker runs. */
+export const AMPLE_MEMORY: MemoryLimits = { processBytes: 65_536 * MIB, heapBytes: 65_536 * MIB };
+
+/**
+ * Less heap than an idle replica takes, and less than an empty broker takes (docs/operations.md#memory). The default limit on replicas is
+ * therefore above the number that fits, and refuses only what cannot work.
+ */
+const REPLICA_BYTES = 8.5 * KIB;
+const EMPTY_BROKER_BYTES = 40 * MIB;
+/** Even the smallest broker accepts the internal topics and a few others. */
+const MIN_DEFAULT_REPLICAS = 1_000;
+
+export const memoryKeys = [
+  {
+    key: 'flotilla.broker.replicas.max',
+    type: 'int',
+    default: undefined,
+    min: 1,
+    max: INT32_MAX,
+    dynamic: true,
+    doc: "The most partition replicas that this broker accepts. Replicas that it already has are kept. The default is slightly more than fit into its memory and into Node's heap limit.",
+  },
+] as const satisfies readonly ConfigKey[];
+
+/** Returns the factor for all memory budgets, from 1/8 with 256 MiB or less to 1 with 2 GiB or more. */
+export function budgetScaleOf({ processBytes }: MemoryLimits): number {
+  const steps = Math.round((processBytes / FULL_BUDGETS_BYTES) * SCALE_STEPS);
+  return Math.min(Math.max(steps, 1), SCALE_STEPS) / SCALE_STEPS;
+}
+
+/** Returns the default of a setting for a broker with these limits, as a user would write it. */
+export function defaultFor(row: ConfigKey, limits: MemoryLimits): string | undefined {
+  if (row.key === 'flotilla.broker.replicas.max') return String(defaultMaxReplicas(limits));
+  if (row.followsMemory !== true || row.default === undefined) return row.default;
+  const full = parseConfigValue(row, row.default) as number;
+  const scaled = full * budgetScaleOf(limits);
+  return row.type === 'bytes' ? `${Math.ceil(scaled / MIB)}MiB` : String(Math.ceil(scaled));
+}
+
+function defaultMaxReplicas({ processBytes, heapBytes }: MemoryLimits): number {
+  const usableBytes = Math.min(processBytes, heapBytes) - EMPTY_BROKER_BYTES;
+  return Math.max(Math.floor(usableBytes / REPLICA_BYTES), MIN_DEFAULT_REPLICAS);
+}
