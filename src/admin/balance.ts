@@ -1,4 +1,4 @@
-/** Converts a layout into input for the controller's planner (replica-balance.ts), and summarizes the planned moves. */
+/** Converts a layout into input for the controller's planner (controller/planner), and summarizes the planned moves. */
 
 import { FlotillaError } from '../base/errors.ts';
 import { byMachine } from '../base/failure-domains.ts';
@@ -14,11 +14,12 @@ import type { Layout, LayoutPartition } from './layout.ts';
  * traffic, or by bytes if the total traffic is below `leastLoad`.
  * @throws BROKER_ID_NOT_REGISTERED, INVALID_REQUEST
  */
-export function balanceInput({ brokers, partitions }: Layout, only: readonly number[] | undefined, leastLoad: number) {
+export function balanceInput(layout: Layout, only: readonly number[] | undefined, leastLoad: number) {
+  const { brokers, partitions } = layout;
   checkBrokers(only ?? [], brokers);
   const isLoaded = partitions.reduce((sum, { load = 0 }) => sum + load, 0) >= leastLoad;
   return [
-    brokers.map((each) => taker(each, isEligible(each) && (only?.includes(each.brokerId) ?? true))),
+    brokers.map((each) => plannerBroker(layout, each, isEligible(each) && (only?.includes(each.brokerId) ?? true))),
     partitions.map((each) => ({
       ...planned(each),
       load: isLoaded ? (each.load ?? 0) : undefined,
@@ -28,7 +29,8 @@ export function balanceInput({ brokers, partitions }: Layout, only: readonly num
 }
 
 /** Returns the input for a plan that moves all replicas to the brokers in `onto`. @throws BROKER_ID_NOT_REGISTERED, INVALID_REQUEST */
-export function evacuationInput({ brokers, partitions }: Layout, onto: readonly number[]) {
+export function evacuationInput(layout: Layout, onto: readonly number[]) {
+  const { brokers, partitions } = layout;
   checkBrokers(onto, brokers);
   const largest = partitions.reduce((most, { replicas }) => Math.max(most, replicas.length), 0);
   const machines = byMachine(brokers.filter(({ brokerId }) => onto.includes(brokerId))).length;
@@ -36,19 +38,20 @@ export function evacuationInput({ brokers, partitions }: Layout, onto: readonly 
     const room = many(machines, machines < onto.length ? 'machine' : 'broker');
     throw new FlotillaError('INVALID_REQUEST', `${largest} replicas of a partition do not fit on ${room}. Name more brokers.`);
   }
-  return [brokers.map((each) => taker(each, onto.includes(each.brokerId))), partitions.map(planned)] as const;
+  return [brokers.map((each) => plannerBroker(layout, each, onto.includes(each.brokerId))), partitions.map(planned)] as const;
 }
 
 export function isEligible({ alive, state, dedicatedController }: BrokerInfo): boolean {
   return alive && state === 'active' && !dedicatedController;
 }
 
-function taker({ brokerId, rack, machine }: BrokerInfo, takes: boolean) {
-  return { brokerId: brokerId as BrokerId, rack, machine, takes };
+function plannerBroker({ capacities }: Layout, { brokerId, rack, machine }: BrokerInfo, eligible: boolean) {
+  const capacity = capacities.find((each) => each.brokerId === brokerId);
+  return { brokerId: brokerId as BrokerId, rack, machine, eligible, disk: capacity?.disk, maxReplicas: capacity?.maxReplicas };
 }
 
-function planned({ topic, partition, replicas, bytes = 0, moving, leaderRacks }: LayoutPartition) {
-  return { topic, partition, replicas: replicas as readonly BrokerId[], bytes, fixed: moving, leaderRacks };
+function planned({ topic, partition, replicas, bytes = 0, moving, pinned, leaderRacks }: LayoutPartition) {
+  return { topic, partition, replicas: replicas as readonly BrokerId[], bytes, fixed: moving, pinned, leaderRacks };
 }
 
 function checkBrokers(wanted: readonly number[], known: readonly BrokerInfo[]): void {
@@ -87,4 +90,16 @@ export function brokerLoads(
     before: loadOf(broker.brokerId, ({ replicas }) => replicas),
     after: loadOf(broker.brokerId, (each) => targets.get(nameOf(each)) ?? each.replicas),
   }));
+}
+
+/**
+ * Whether a partition is still pinned after a move of `cluster balance`. The pin ends if the planner has chosen other brokers. It stays if
+ * only the preferred leader changes.
+ */
+export function keepsPin(move: {
+  readonly pinned?: boolean;
+  readonly replicas: readonly number[];
+  readonly target: readonly number[];
+}): boolean {
+  return move.pinned === true && move.target.every((brokerId) => move.replicas.includes(brokerId));
 }

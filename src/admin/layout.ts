@@ -3,7 +3,7 @@
 import { concurrently } from '../base/concurrently.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { LEADER_RACKS, parseLeaderRacks } from '../base/leader-racks.ts';
-import type { Admin, BrokerInfo, CallOptions } from '../client/index.ts';
+import type { Admin, BrokerCapacity, BrokerInfo, CallOptions } from '../client/index.ts';
 import { byId } from './brokers.ts';
 
 /** The number of topics whose sizes are requested concurrently. */
@@ -11,6 +11,8 @@ const MAX_CONCURRENT_TOPICS = 8;
 
 export interface Layout {
   readonly brokers: readonly BrokerInfo[];
+  /** The brokers' disks and limits. Empty if the controller runs a release that does not know them. */
+  readonly capacities: readonly BrokerCapacity[];
   readonly partitions: readonly LayoutPartition[];
 }
 
@@ -21,6 +23,8 @@ export interface LayoutPartition {
   /** The brokers that hold the replicas, or the target brokers during a move. The preferred leader is first. */
   readonly replicas: readonly number[];
   readonly moving: boolean;
+  /** True if an operator chose its brokers. */
+  readonly pinned: boolean;
   /** The racks in which its topic prefers leaders. */
   readonly leaderRacks: readonly string[];
   /** The size of one replica. Undefined if the leader could not be reached. */
@@ -37,7 +41,11 @@ export interface PartitionSize {
 
 /** Reads the layout of these topics, or of all topics if `topics` is undefined. */
 export async function readLayout(admin: Admin, topics: readonly string[] | undefined, call: CallOptions): Promise<Layout> {
-  const [cluster, ongoing] = await Promise.all([admin.describeCluster(call), admin.listReassignments([], call)]);
+  const [cluster, ongoing, capacities] = await Promise.all([
+    admin.describeCluster(call),
+    admin.listReassignments([], call),
+    readCapacities(admin, call),
+  ]);
   const known = new Map(cluster.topics.map((topic) => [topic.name, topic]));
   for (const name of topics ?? []) {
     if (!known.has(name)) throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `There is no topic '${name}'.`);
@@ -50,14 +58,24 @@ export async function readLayout(admin: Admin, topics: readonly string[] | undef
     call,
   );
   const partitions = wanted.flatMap(({ name: topic, topicId, partitions: all, configs }) =>
-    all.map(({ partition, replicas }) => {
+    all.map(({ partition, replicas, pinned = false }) => {
       const target = targets.get(`${topicId}/${partition}`);
       const { bytes, load } = sizes.get(`${topicId}/${partition}`) ?? { bytes: undefined, load: undefined };
       const leaderRacks = parseLeaderRacks(configs[LEADER_RACKS]);
-      return { topic, topicId, partition, replicas: target ?? replicas, moving: target !== undefined, leaderRacks, bytes, load };
+      return { topic, topicId, partition, replicas: target ?? replicas, moving: target !== undefined, pinned, leaderRacks, bytes, load };
     }),
   );
-  return { brokers: byId(cluster.brokers), partitions };
+  return { brokers: byId(cluster.brokers), capacities, partitions };
+}
+
+/** Without a controller that reports them, a plan is made without them. The controller still refuses a move that does not fit. */
+async function readCapacities(admin: Admin, call: CallOptions): Promise<readonly BrokerCapacity[]> {
+  try {
+    return (await admin.balancerStatus(call)).brokers;
+  } catch (error) {
+    if (error instanceof FlotillaError && (error.code === 'UNSUPPORTED_VERSION' || error.code === 'NOT_CONTROLLER')) return [];
+    throw error;
+  }
 }
 
 /** Returns sizes on disk by `TOPICID/PARTITION`. Partitions whose leader could not be reached are omitted. */

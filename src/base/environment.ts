@@ -66,6 +66,8 @@ export interface DiskSpace {
   /** Bytes that this process may still write. */
   readonly freeBytes: number;
   readonly totalBytes: number;
+  /** Identifies the file system among those of this machine. Not set if that is not known. */
+  readonly device?: string;
 }
 
 export interface OpenOptions {

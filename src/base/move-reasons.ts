@@ -6,8 +6,7 @@ export const moveReasons = ['lost-replica', 'decommission', 'spread', 'full-disk
 /** Why the balancer moves a replica. */
 export type MoveReason = (typeof moveReasons)[number];
 
-/** Explains each reason to an operator. `requested` stands for a move that the balancer did not start. */
-export const moveReasonTexts: Readonly<Record<MoveReason | 'requested', string>> = {
+const moveReasonTexts: Readonly<Record<MoveReason, string>> = {
   'lost-replica': 'restores a lost replica',
   decommission: 'empties a broker that leaves',
   spread: 'spreads over racks and machines',
@@ -15,8 +14,21 @@ export const moveReasonTexts: Readonly<Record<MoveReason | 'requested', string>>
   'leader-rack': "reaches the topic's leader racks",
   'disk-usage': 'evens out disk usage',
   'replica-count': 'evens out replica counts',
-  requested: 'was requested',
 };
+
+/** A move in progress. `replicas` are the present brokers, and `target` the new ones. */
+interface OngoingMove {
+  readonly replicas: readonly number[];
+  readonly target: readonly number[];
+  readonly reason?: MoveReason | undefined;
+}
+
+/** Explains to an operator why a partition is moving. A reason from a newer release is shown as it is. */
+export function describeMove({ replicas, target, reason }: OngoingMove): string {
+  if (reason !== undefined) return moveReasonTexts[reason] ?? reason;
+  if (replicas.length !== target.length || target.some((brokerId) => !replicas.includes(brokerId))) return 'was requested';
+  return replicas.join() === target.join() ? 'ends a cancelled move' : 'changes the preferred leader';
+}
 
 /**
  * Whether a move only improves a cluster that is already safe. Such a move is copied slowly, so that producers do not notice it. All other

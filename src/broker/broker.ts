@@ -3,6 +3,7 @@
  * come from {@link BrokerOptions}, so the same code runs in production and in simulation.
  */
 
+import type { BalancerReport } from '../base/balancer-status.ts';
 import { FlotillaError, messageOf, once } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
 import type { RegisteredProcess } from '../controller/formation.ts';
@@ -56,6 +57,8 @@ export interface Broker {
   readonly scrubber: Scrubber | undefined;
   /** This broker's view of the metadata, or undefined until it has one. */
   readonly metadata: MetadataImage | undefined;
+  /** The balancer's report, or undefined unless this broker is the active controller. Simulations use it to wait for the balancer. */
+  readonly balancerReport: BalancerReport | undefined;
 }
 
 /**
@@ -198,6 +201,10 @@ class RunningBroker implements Broker {
 
   get metadata(): MetadataImage | undefined {
     return this.#assembly?.assemblyContext.metadata.image;
+  }
+
+  get balancerReport(): BalancerReport | undefined {
+    return this.#assembly?.quorum.quorum.controller?.balancerReport();
   }
 
   async ready(signal: AbortSignal): Promise<void> {

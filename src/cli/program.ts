@@ -6,7 +6,7 @@ import type { Flags } from './access/settings.ts';
 import { defineAccessOptions } from './arguments/access-options.ts';
 import { defineBackups } from './arguments/backup-commands.ts';
 import { type Choose, examples, type Run } from './arguments/choose.ts';
-import { defineBalance, defineCluster, defineFeature, defineFinding } from './arguments/cluster-commands.ts';
+import { defineBalance, defineBalancer, defineCluster, defineFeature, defineFinding } from './arguments/cluster-commands.ts';
 import { defineConnect, defineWorker } from './arguments/connect-commands.ts';
 import { defineController } from './arguments/controller-commands.ts';
 import { defineBench, defineConsume, defineLog, defineProduce, defineRaft } from './arguments/data-commands.ts';
@@ -92,6 +92,7 @@ export function defineProgram(streams: Pick<Streams, 'stdout' | 'stderr' | 'env'
   defineConfig(program, choose);
   defineTopic(program, choose);
   defineBalance(program, choose);
+  defineBalancer(program, choose);
   defineReassign(program, choose);
   defineGroup(program, choose);
   defineQueue(program, choose);
@@ -271,6 +272,13 @@ function defineReassign(program: Command, choose: Choose): void {
       examples('flotilla reassign cancel orders/0 orders/3', 'flotilla reassign cancel plan.json', 'flotilla reassign cancel --all'),
     )
     .action((what, options) => choose(async (session) => (await load()).cancelMoves(session, what, options)));
+  reassign
+    .command('unpin')
+    .argument('[what...]', 'Topics, or partitions as TOPIC/PARTITION')
+    .description('Lets the balancer move partitions again that you have placed yourself')
+    .option('--all', 'Unpins all partitions')
+    .addHelpText('after', examples('flotilla reassign unpin orders', 'flotilla reassign unpin orders/0 orders/3'))
+    .action((what, options) => choose(async (session) => (await import('./commands/reassign.ts')).unpinPartitions(session, what, options)));
   reassign
     .command('throttle')
     .addArgument(program.createArgument('[bytes]', 'Bytes per second, such as 50MiB').argParser(value.byteRate))

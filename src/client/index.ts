@@ -1,6 +1,18 @@
 /** `@flotilla/client`: the SDK's public exports. */
+
+export type {
+  BalancerMode,
+  BalancerReport,
+  BalancerState,
+  BlockCause,
+  BlockedMoves,
+  BrokerCapacity,
+  DiskUsage,
+  SpaceNeed,
+} from '../base/balancer-status.ts';
 export type { LogFields } from '../base/environment.ts';
 export { type ErrorCode, FlotillaError } from '../base/errors.ts';
+export type { MoveReason } from '../base/move-reasons.ts';
 export { type MissedTicks, SCHEDULE_HEADER, TICK_HEADER } from '../base/schedules.ts';
 export type {
   Component,
@@ -38,6 +50,7 @@ export { normalizeAcl } from './admin/acl-input.ts';
 export type { AclAdmin } from './admin/acls.ts';
 export type { Admin } from './admin/admin.ts';
 export type { CreateBackupOptions, CreatedBackup, StaleBackupPartition } from './admin/backups.ts';
+export type { BalancerStatus } from './admin/balancer.ts';
 export type { BrokerInfo, BrokerStateName, ClusterDescription, ClusterInfo, QuorumRecovery } from './admin/cluster-info.ts';
 export type {
   BrokerConfigChange,

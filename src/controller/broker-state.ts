@@ -1,7 +1,7 @@
 /**
  * The states that an operator can give a broker: draining (leads nothing for a while), decommissioning (leaves permanently) and active. The
  * controller's decision records only the state. The broker then transfers its leaderships (broker/membership/drain.ts), and the
- * controller moves its replicas and removes it (evacuation.ts).
+ * balancer moves its replicas and removes it (balancer/).
  *
  * A change is refused if it would weaken the cluster. A broker is drained so that it can be stopped, so the others must suffice. A broker
  * may leave only if other brokers can take its replicas. `force` skips these checks, and the change then proceeds as far as it can. The
@@ -24,7 +24,7 @@ import {
 import type { MetadataRecord } from '../metadata/records.ts';
 import { ONE_A_MACHINE } from './policy.ts';
 import { wantedReplicas } from './reassignment.ts';
-import { hasHealthyMajority, isHealthy } from './repair.ts';
+import { hasHealthyMajority, isHealthy } from './replica-health.ts';
 
 /** The maximum number of topics or partitions that an error message lists. */
 const MAX_NAMED = 5;

@@ -31,7 +31,7 @@ import { encodeRecords } from '../rsm/codec.ts';
 import { entryRecords } from '../rsm/runtime.ts';
 import type { CommittedLog } from '../rsm/types.ts';
 import type { Controller, ControllerHint, ReplicaReport } from './types.ts';
-import { errorToWire, quorumToWire, replicaFromWire } from './wire.ts';
+import { errorToWire, quorumToWire, replicaFromWire, usageFromWire } from './wire.ts';
 
 export interface ControllerServiceOptions {
   readonly clusterId: ClusterId;
@@ -169,6 +169,8 @@ function heartbeatOf(request: BrokerHeartbeatRequest) {
       partitions: request.load.partitions,
       heaviest: request.load.heaviest.map(({ topicId, partition, weight }) => ({ topicId: topicIdFromBytes(topicId), partition, weight })),
     },
+    maxReplicas: request.maxReplicas === 0 ? undefined : request.maxReplicas,
+    usage: request.usage && usageFromWire(request.usage),
   };
 }
 

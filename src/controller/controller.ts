@@ -3,6 +3,7 @@
  * as the time of each broker's last heartbeat, are soft state that each new leader rebuilds.
  */
 import { must } from '../base/assert.ts';
+import type { BalancerReport } from '../base/balancer-status.ts';
 import { type Environment, type Logger, randomBelow, type StateStore, type Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type BrokerId, type ClusterId, randomUuid, type TopicId } from '../base/ids.ts';
@@ -14,14 +15,18 @@ import { ADOPTED_CLUSTERS } from '../metadata/restores.ts';
 import type { MetadataStore } from '../metadata/view.ts';
 import { StateMachineRuntime } from '../rsm/runtime.ts';
 import type { Operation, StateMachineReplica } from '../rsm/types.ts';
-import { LeaderBalancer, settledBrokers, type TransferLeadership } from './balance.ts';
+import { checkRoom } from './balancer/admission.ts';
+import { Balancer, type BalancerSettings } from './balancer/balancer.ts';
+import { reportedLimits } from './balancer/capacity.ts';
+import { UsageReports } from './balancer/usage-reports.ts';
 import type { ValidateBrokerConfigs } from './broker-configs.ts';
-import { evacuate, leavingBrokers, removals } from './evacuation.ts';
 import { laggingRecords } from './lagging.ts';
 import { rackMoves } from './leader-racks.ts';
+import { LeaderBalancer, settledBrokers, type TransferLeadership } from './leader-return.ts';
 import { LeaderSpread, preferenceRecords } from './leader-spread.ts';
 import { operationRecords } from './operations.ts';
-import { restoreReplicas } from './partition-recovery.ts';
+import { runInSlices, type Sliced } from './planner/effort.ts';
+import type { PlannedMove } from './planner/types.ts';
 import { checkPartitions, checkTopicName, collidingTopic } from './policy.ts';
 import { lostControllerRecords, type MetadataReplica, QuorumMembers } from './quorum-members.ts';
 import { type DescribesLog, type QuorumStatus, quorumStatus } from './quorum-status.ts';
@@ -35,10 +40,8 @@ import {
   type Identify,
   registrationRecords,
 } from './registrations.ts';
-import { replaceLost } from './repair.ts';
-import type { BalanceMove } from './replica-balance.ts';
 import { BrokerSessions } from './sessions.ts';
-import { alterConfigs, createTopicRecord, findTopic, leaderRecords } from './topics.ts';
+import { alterConfigs, createTopicRecord, findTopic, type LimitsOf, leaderRecords } from './topics.ts';
 import type {
   AlterTopicConfigs,
   BrokerHeartbeat,
@@ -51,11 +54,9 @@ import type {
 } from './types.ts';
 
 /** These settings can change at run time, so they are read on each use. */
-export interface ControllerSettings {
+export interface ControllerSettings extends BalancerSettings {
   /** Kafka's broker.session.timeout.ms; 3 s here. */
   readonly brokerSessionTimeoutMs: number;
-  /** broker.replace.after.ms. A value of 0 or less means never. */
-  readonly replaceAfterMs: number;
   /** auto.leader.rebalance.enable */
   readonly leaderRebalance: boolean;
   /** leader.imbalance.check.interval.seconds */
@@ -115,22 +116,18 @@ type Runtime = StateMachineRuntime<MetadataImage, MetadataRecord, MetadataDelta>
 export class QuorumController implements Controller {
   readonly #options: QuorumControllerOptions;
   readonly #sessions: BrokerSessions;
-  readonly #balancer: LeaderBalancer;
+  readonly #reports = new UsageReports();
+  readonly #leaderReturn: LeaderBalancer;
   readonly #leaderSpread: LeaderSpread;
   #loaded: Runtime | undefined;
   #replica: (MetadataReplica & DescribesLog) | undefined;
   #members: QuorumMembers | undefined;
   #timer: Timer | undefined;
   #nextBalanceMs = 0;
-  #nextRacksMs = 0;
-  /** The number of partitions that the last repair pass could not repair. */
-  #stuck = 0;
-  /** True if a replica may have been lost, or may have become repairable, since the last pass. */
-  #repairDue = false;
-  /** The inputs of the last evacuation pass, if it found nothing to do. Another pass is pointless until one of them changes. */
-  #evacuated: { readonly image: MetadataImage; readonly leaving: string } | undefined;
-  /** The number of partitions that the last evacuation pass could not move. */
-  #stranded = 0;
+  /** The balancer of the current term. Undefined while this controller does not lead. */
+  #balancer: Balancer | undefined;
+  /** True while new preferred leaders are being planned. */
+  #isChoosingLeaders = false;
   /** True while the metadata has addresses from before this controller moved. */
   #hasFormerAddresses = false;
   /** Aborts the controller's own operations when it stops leading. */
@@ -177,7 +174,7 @@ export class QuorumController implements Controller {
   private constructor(options: QuorumControllerOptions) {
     this.#options = options;
     this.#sessions = new BrokerSessions(() => options.settings.brokerSessionTimeoutMs);
-    this.#balancer = new LeaderBalancer(options.transfer, options.logger, options.mayLead);
+    this.#leaderReturn = new LeaderBalancer(options.transfer, options.logger, options.mayLead);
     this.#leaderSpread = new LeaderSpread(() => options.settings.leaderCheckIntervalMs);
   }
 
@@ -210,7 +207,7 @@ export class QuorumController implements Controller {
     validateTopicConfig(request.configs);
     const draw = { topicId: randomUuid(() => environment.uint32()) as TopicId, seed: environment.uint32() };
     const { response, index } = await this.#runtime.run((image) => {
-      const record = createTopicRecord(image, complete, draw);
+      const record = createTopicRecord(image, complete, { ...draw, limitsOf: reportedLimits(image, this.#reports) });
       return { records: request.validateOnly ? [] : [record], response: collidingTopic(image, request.name) };
     }, signal);
     if (response !== undefined) {
@@ -278,9 +275,10 @@ export class QuorumController implements Controller {
     const probed = this.active ? await checkRegistered(this.#runtime.newest, registration, identify) : undefined;
     const displaced = this.active ? await checkDisplaced(this.#runtime.newest, registration, identify) : undefined;
     await this.#runtime.run((image) => {
-      return { records: registrationRecords(image, registration, { probed, displaced, isLive: this.#isLive }), response: undefined };
+      const records = registrationRecords(image, registration, { probed, displaced, isLive: this.#isLive });
+      if (records.length > 0) this.#reports.forget(brokerId);
+      return { records, response: undefined };
     }, signal);
-    this.#repairDue = true;
     this.#sessions.recordHeartbeat(brokerId, environment.monotonicMs());
   }
 
@@ -296,6 +294,7 @@ export class QuorumController implements Controller {
         const known = registered(image, brokerId, incarnation);
         checkKeptAddress(image, known, this.#isLive);
         this.#sessions.recordHeartbeat(brokerId, this.#options.environment.monotonicMs(), maxFeatureLevel, metadataIndex);
+        if (from === 0) this.#reports.record(heartbeat, this.#options.environment.monotonicMs());
         const records = leaderRecords(image, reports);
         if (stopping !== known.fenced) records.push({ type: stopping ? 'fenceBroker' : 'unfenceBroker', brokerId });
         return { records, response: undefined };
@@ -311,7 +310,8 @@ export class QuorumController implements Controller {
     signal: AbortSignal,
   ): Promise<{ readonly index: number }> {
     const { index } = await this.#runtime.run((image) => {
-      const records = reassignRecords(image, changes);
+      const records = checkRoom(image, this.#reports, reassignRecords(image, changes));
+      if (!validateOnly) this.#noteRequest(records);
       return { records: validateOnly ? [] : records, response: undefined };
     }, signal);
     if (!validateOnly) this.#options.logger.info('replicas.reassigned', { partitions: changes.length, index });
@@ -329,22 +329,39 @@ export class QuorumController implements Controller {
     const { response, index } = await this.#runtime.run((image) => {
       const { configuration } = must(this.#replica, 'active without a replica');
       const validate = { validateBrokerConfigs, validateTopicConfig };
-      const records = operationRecords(image, operation, { seed, atMs, maxFeatureLevel, configuration, ...validate });
+      const records = operationRecords(image, operation, {
+        seed,
+        reports: this.#reports,
+        atMs,
+        maxFeatureLevel,
+        configuration,
+        ...validate,
+      });
+      if (!validateOnly) this.#noteRequest(records);
       return { records: validateOnly ? [] : records, response: records.length };
     }, signal);
     const logged = operation.type === 'changeSecurity' ? { type: operation.type, records: response } : operation;
     if (!validateOnly && response > 0) logger.info('operation.decided', { ...logged, index });
-    this.#repairDue = true;
     return { index };
+  }
+
+  /** Tells the balancer if an operator's request moves replicas. */
+  #noteRequest(records: readonly MetadataRecord[]): void {
+    if (records.some(({ type }) => type === 'setTarget' || type === 'setTargets')) this.#balancer?.noteRequestedMoves();
+  }
+
+  /** Returns the outcome of the balancer's last review, or undefined if this controller does not lead. */
+  balancerReport(): BalancerReport | undefined {
+    return this.#balancer?.report(this.#runtime.state);
   }
 
   /** Commits what another part of this broker decides on the newest image, and resolves with those records. */
   async commit(
-    decide: (image: MetadataImage, atMs: number) => readonly MetadataRecord[],
+    decide: (image: MetadataImage, atMs: number, limitsOf: LimitsOf) => readonly MetadataRecord[],
     signal: AbortSignal,
   ): Promise<readonly MetadataRecord[]> {
     const { response } = await this.#runtime.run((image) => {
-      const records = decide(image, this.#wallMs());
+      const records = decide(image, this.#wallMs(), reportedLimits(image, this.#reports));
       return { records, response: records };
     }, signal);
     return response;
@@ -359,7 +376,6 @@ export class QuorumController implements Controller {
       registered(image, report.brokerId, report.incarnation);
       return { records: [...reportRecords(image, report), ...laggingRecords(image, report)], response: undefined };
     }, signal);
-    if (report.committed.length + report.failed.length > 0) this.#repairDue = true;
     return { index };
   }
 
@@ -388,9 +404,16 @@ export class QuorumController implements Controller {
     for (const broker of this.#runtime.state.brokers.values()) if (!broker.fenced) this.#sessions.recordHeartbeat(broker.brokerId, now);
     this.#nextBalanceMs = now + BALANCE_INTERVAL_MS;
     this.#leaderSpread.begin(now);
-    this.#repairDue = true;
-    this.#stuck = 0;
-    this.#evacuated = undefined;
+    this.#isChoosingLeaders = false;
+    this.#balancer = new Balancer({
+      environment,
+      logger,
+      settings,
+      sessions: this.#sessions,
+      reports: this.#reports,
+      commit: (decide) => this.#decide('move replicas', (image) => ({ records: decide(image), response: undefined })),
+      signal: this.#leading.signal,
+    });
     logger.info('controller.activated', { term: this.#runtime.leadership.term, index: this.#runtime.appliedIndex });
     this.#checkMoved();
     this.#recordQuorum();
@@ -403,6 +426,8 @@ export class QuorumController implements Controller {
     this.#timer?.cancel();
     this.#timer = undefined;
     this.#members?.stop();
+    this.#balancer = undefined;
+    this.#reports.clear();
     this.#leading.abort();
   }
 
@@ -470,95 +495,54 @@ export class QuorumController implements Controller {
         return { records: lost ? [{ type: 'fenceBroker', brokerId }] : [], response: undefined };
       });
     }
-    if (this.#repairDue) void this.#repair();
     this.#sessions.watch(image.brokers.keys(), now);
-    this.#evacuate(image);
-    this.#preferRacks(image, now);
-    if (settings.leaderRebalance) this.#balanceLeaders(image, now);
+    this.#balancer?.tick(this.#runtime.newest);
+    this.#balanceLeaders(image, now);
     this.#timer = environment.after(Math.min(MAX_TICK_MS, settings.brokerSessionTimeoutMs / 4), () => this.#tick());
   }
 
-  /** Also runs if leaders do not return by themselves, so that elections by hand go to the right racks. */
-  #preferRacks(image: MetadataImage, now: number): void {
-    if (now < this.#nextRacksMs) return;
-    this.#nextRacksMs = now + BALANCE_INTERVAL_MS;
-    this.#changePreferred(rackMoves(image));
-  }
-
   #balanceLeaders(image: MetadataImage, now: number): void {
+    const { leaderRebalance } = this.#options.settings;
     const settled = settledBrokers(image, (broker) => this.#sessions.liveForMs(broker, now));
     if (now < this.#nextBalanceMs) {
-      this.#balancer.proceed(image, now, settled);
+      if (leaderRebalance) this.#leaderReturn.proceed(image, now, settled);
       return;
     }
     this.#nextBalanceMs = now + BALANCE_INTERVAL_MS;
-    this.#balancer.pass(image, now, settled);
-    this.#changePreferred(this.#leaderSpread.check(image, now, settled));
+    if (leaderRebalance) this.#leaderReturn.pass(image, now, settled);
+    // The leader racks apply even if leaders do not return by themselves, so that elections by hand go to the right racks.
+    const plans = [rackMoves(image), ...(leaderRebalance ? [this.#leaderSpread.check(image, now, settled)] : [])];
+    if (!this.#isChoosingLeaders) void this.#choosePreferredLeaders(plans);
   }
 
-  #changePreferred(moves: readonly BalanceMove[]): void {
-    if (moves.length === 0) return;
-    this.#options.logger.info('preferred-leaders.changed', { partitions: moves.length });
-    void this.#decide('choose preferred leaders', (newest) => ({ records: preferenceRecords(newest, moves), response: undefined }));
-  }
-
-  async #repair(): Promise<void> {
-    const { logger } = this.#options;
-    await this.#decide('replace lost replicas', (image) => {
-      const { records, stuck } = replaceLost(image);
-      const restored = records.length > 0 ? undefined : restoreReplicas(image);
-      // Repeat until a pass finds nothing to do. A decision may fail, and a stuck partition may become repairable.
-      this.#repairDue = restored === undefined || restored.records.length + restored.stuck + stuck > 0;
-      if (records.length > 0) logger.warn('replicas.replacing', { partitions: records.length });
-      if (stuck > 0 && stuck !== this.#stuck) {
-        const advice = 'Lost replicas cannot be replaced because no majority of their voters is intact and live.';
-        logger.error('replicas.replace-blocked', { partitions: stuck, advice });
-      }
-      this.#stuck = stuck;
-      return { records: restored?.records ?? records, response: undefined };
-    });
-  }
-
-  /** Moves replicas off brokers that are leaving or have been offline for too long. Removes leaving brokers once nothing refers to them. */
-  #evacuate(image: MetadataImage): void {
-    const { replaceAfterMs } = this.#options.settings;
-    const isGone = (brokerId: BrokerId) => replaceAfterMs > 0 && this.#sessions.awayForMs(brokerId) >= replaceAfterMs;
-    const leaving = [...leavingBrokers(image, isGone)].join();
-    if (leaving === '' || (this.#evacuated?.image === image && this.#evacuated.leaving === leaving)) return;
-    void this.#decide('move replicas off brokers that leave', (newest) => {
-      const { records, stuck } = evacuate(newest, leavingBrokers(newest, isGone));
-      const removed = removals(newest);
-      this.#logEvacuation(leaving, records.length, stuck, removed);
-      const done = records.length + removed.length === 0;
-      this.#evacuated = done ? { image: newest, leaving } : undefined;
-      return { records: [...records, ...removed], response: undefined };
-    });
-  }
-
-  #logEvacuation(leaving: string, moved: number, stranded: number, removed: readonly MetadataRecord[]): void {
-    const { logger } = this.#options;
-    if (moved > 0) logger.info('replicas.evacuating', { brokers: leaving, partitions: moved });
-    if (stranded > 0 && stranded !== this.#stranded) {
-      logger.warn('replicas.evacuation-blocked', {
-        advice: 'Replicas stay on leaving or offline brokers because no live broker can take them, or too few replicas are intact.',
-        brokers: leaving,
-        partitions: stranded,
-      });
+  /** Runs the plans one after the other, and commits their moves. */
+  async #choosePreferredLeaders(plans: readonly Sliced<readonly PlannedMove[]>[]): Promise<void> {
+    const { environment, logger } = this.#options;
+    const { signal } = this.#leading;
+    this.#isChoosingLeaders = true;
+    for (const plan of plans) {
+      const finished = await runInSlices(plan, environment, signal);
+      if (finished === undefined) return;
+      const moves = finished.result;
+      if (moves.length === 0) continue;
+      logger.info('preferred-leaders.changed', { partitions: moves.length });
+      void this.#decide('choose preferred leaders', (newest) => ({ records: preferenceRecords(newest, moves), response: undefined }));
     }
-    this.#stranded = stranded;
-    for (const record of removed) if (record.type === 'removeBroker') logger.info('broker.decommissioned', { broker: record.brokerId });
+    this.#isChoosingLeaders = false;
   }
 
-  #decide(what: string, operation: Operation<MetadataImage, MetadataRecord, undefined>): Promise<void> {
+  #decide(what: string, operation: Operation<MetadataImage, MetadataRecord, undefined>): Promise<boolean> {
     return this.#attempt(what, (signal) => this.#runtime.run(operation, signal));
   }
 
-  /** Runs work that the controller starts itself. If it fails, the next tick decides again. */
-  async #attempt(what: string, work: (signal: AbortSignal) => Promise<unknown>): Promise<void> {
+  /** Runs work that the controller starts itself. If it fails, this resolves with false, and the next tick decides again. */
+  async #attempt(what: string, work: (signal: AbortSignal) => Promise<unknown>): Promise<boolean> {
     try {
       await work(this.#leading.signal);
+      return true;
     } catch (error) {
       this.#options.logger.info('controller.decision-failed', { what, reason: messageOf(error) });
+      return false;
     }
   }
 }

@@ -1,14 +1,16 @@
 /**
  * Topics that prefer their leaders in named racks (base/leader-racks.ts). The controller keeps a replica of the best rack first in each
- * partition, whether or not its broker is up, so that an outage changes no assignment. balance.ts then moves the leaderships.
+ * partition, whether or not its broker is up, so that an outage changes no assignment. leader-return.ts then moves the leaderships.
  */
 import { FlotillaError } from '../base/errors.ts';
 import { quoted } from '../base/format-value.ts';
 import type { BrokerId } from '../base/ids.ts';
 import { LEADER_RACKS, leaderRacksOf, type RankedPartition, rackRank } from '../base/leader-racks.ts';
 import { acceptsReplicas, type MetadataImage, type PartitionImage, type TopicImage } from '../metadata/image.ts';
+import type { Sliced } from './planner/effort.ts';
+import { planLeaders } from './planner/plans.ts';
+import type { PlannedMove } from './planner/types.ts';
 import { isLost } from './reassignment.ts';
-import { type BalanceMove, planLeaders } from './replica-balance.ts';
 
 /** The maximum number of partitions that one entry gives a new preferred leader. */
 export const REORDERS_PER_ENTRY = 1_000;
@@ -57,17 +59,17 @@ export function checkLeaderRacks(image: MetadataImage, configs: Settings, before
 }
 
 /** Plans new preferred leaders for the partitions that have a replica in a better rack than their first. */
-export function rackMoves(image: MetadataImage): BalanceMove[] {
-  const moves: BalanceMove[] = [];
+export function* rackMoves(image: MetadataImage): Sliced<PlannedMove[]> {
+  const moves: PlannedMove[] = [];
   for (const topic of image.topics.values()) {
     const racks = leaderRacksOf(topic);
-    if (racks.length > 0) moves.push(...movesOf(image, topic, racks).slice(0, REORDERS_PER_ENTRY - moves.length));
+    if (racks.length > 0) moves.push(...(yield* movesOf(image, topic, racks)).slice(0, REORDERS_PER_ENTRY - moves.length));
     if (moves.length === REORDERS_PER_ENTRY) break;
   }
   return moves;
 }
 
-function movesOf(image: MetadataImage, { name, partitions }: TopicImage, racks: readonly string[]): BalanceMove[] {
+function* movesOf(image: MetadataImage, { name, partitions }: TopicImage, racks: readonly string[]): Sliced<PlannedMove[]> {
   const rankOf = ranksIn(image, racks);
   const isFixed = (partition: PartitionImage) =>
     partition.target !== undefined || partition.replicas.some((replica) => isLost(image, partition, replica));
@@ -83,6 +85,6 @@ function movesOf(image: MetadataImage, { name, partitions }: TopicImage, racks: 
     fixed: isFixed(each),
     leaderRacks: racks,
   }));
-  const brokers = Array.from(image.brokers.values(), ({ brokerId, rack }) => ({ brokerId, rack, takes: true }));
-  return planLeaders(brokers, planned, due > REORDERS_PER_ENTRY ? 0 : EVENING_CHANGES);
+  const brokers = Array.from(image.brokers.values(), ({ brokerId, rack }) => ({ brokerId, rack, eligible: true }));
+  return yield* planLeaders(brokers, planned, due > REORDERS_PER_ENTRY ? 0 : EVENING_CHANGES);
 }

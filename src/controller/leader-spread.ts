@@ -1,11 +1,11 @@
 /**
  * Chooses new preferred leaders when leadership is uneven, by count or by the load that brokers report in heartbeats. The preferred leader
- * is the first replica, so each choice is a target with the same replicas in a different order. Leadership then follows (balance.ts).
+ * is the first replica, so each choice is a target with the same replicas in a different order. Leadership then follows (leader-return.ts).
  *
  * Measurements fluctuate, and moving a leadership briefly delays clients. Changes are therefore damped:
  * - Loads are averaged over several minutes.
  * - The imbalance must be large, and must persist for several consecutive checks.
- * - A swap must bring a worthwhile gain (replica-balance.ts).
+ * - A swap must bring a worthwhile gain (planner/even-leaders.ts).
  * - Only a few leaderships change per minute, and a changed one stays in place for a while.
  *
  * A partition's load is attributed to its preferred leader, whichever broker currently leads it. So brokers that are temporarily offline or
@@ -16,8 +16,11 @@ import { leaderRacksOf } from '../base/leader-racks.ts';
 import { MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
+import { Effort, type Sliced } from './planner/effort.ts';
+import { LOAD_GAP_TO_BEGIN } from './planner/even-leaders.ts';
+import { planLeaders } from './planner/plans.ts';
+import type { PlannedMove, PlannerPartition } from './planner/types.ts';
 import { isLost, targetRecord } from './reassignment.ts';
-import { type BalanceMove, type BalancePartition, LOAD_BEGIN, planLeaders } from './replica-balance.ts';
 import type { LeaderLoad } from './types.ts';
 
 /** The weight of the newest measurement in the moving average. */
@@ -33,8 +36,10 @@ export const COUNT_SLACK = 3;
 const COUNT_BEGIN = 0.2;
 /** Load differences below this many bytes per second are negligible. */
 export const MIN_LOAD = 5e6;
+/** The effort of looking up one partition's load (planner/effort.ts). */
+const PARTITION_EFFORT = 30;
 
-interface Partition extends BalancePartition {
+interface Partition extends PlannerPartition {
   readonly topicId: TopicId;
 }
 
@@ -72,13 +77,14 @@ export class LeaderSpread {
   }
 
   /** Returns the changes to make now. Only `settled` brokers gain or lose leaderships. */
-  check(image: MetadataImage, nowMs: number, settled: ReadonlySet<BrokerId>): readonly BalanceMove[] {
+  *check(image: MetadataImage, nowMs: number, settled: ReadonlySet<BrokerId>): Sliced<readonly PlannedMove[]> {
     if (nowMs - this.#checkedMs < this.#intervalMs() || image.featureLevel < MOVING_REPLICAS_LEVEL) return [];
     this.#checkedMs = nowMs;
     for (const [key, chosenMs] of this.#chosenMs) if (nowMs - chosenMs >= COOLDOWN_MS) this.#chosenMs.delete(key);
-    const partitions = this.#partitionsOf(image);
-    const brokers = Array.from(image.brokers.values(), ({ brokerId, rack }) => ({ brokerId, rack, takes: settled.has(brokerId) }));
-    const moves = this.#begun || isUneven(partitions, settled) ? planLeaders(brokers, withoutNoise(partitions), MAX_MOVES_PER_CHECK) : [];
+    const partitions = yield* this.#partitionsOf(image);
+    const brokers = Array.from(image.brokers.values(), ({ brokerId, rack }) => ({ brokerId, rack, eligible: settled.has(brokerId) }));
+    const isDue = this.#begun || (yield* isUneven(partitions, settled));
+    const moves = isDue ? yield* planLeaders(brokers, yield* withoutNoise(partitions), MAX_MOVES_PER_CHECK) : [];
     this.#begun &&= moves.length > 0;
     this.#uneven = moves.length === 0 ? 0 : this.#uneven + 1;
     if (this.#uneven < UNEVEN_CHECKS_REQUIRED) return [];
@@ -89,8 +95,9 @@ export class LeaderSpread {
     return moves;
   }
 
-  #partitionsOf(image: MetadataImage): Partition[] {
-    const measured = this.#measured(image);
+  *#partitionsOf(image: MetadataImage): Sliced<Partition[]> {
+    const effort = new Effort();
+    const measured = yield* this.#measured(image);
     const means = new Map<string, number>();
     const partitions: Partition[] = [];
     for (const { topicId, name: topic, partitions: all, configs } of image.topics.values()) {
@@ -111,6 +118,7 @@ export class LeaderSpread {
           fixed,
           leaderRacks,
         });
+        if (effort.spend(PARTITION_EFFORT)) yield;
       }
     }
     this.#means = means;
@@ -126,7 +134,8 @@ export class LeaderSpread {
    * Returns a function that gives the load of leading a partition. A partition that is not among its leader's heaviest gets the mean of the
    * remaining load. Returns undefined until every live broker has reported. Until then, only leader counts are balanced.
    */
-  #measured({ brokers }: MetadataImage): ((key: string, leader: BrokerId) => number | undefined) | undefined {
+  *#measured({ brokers }: MetadataImage): Sliced<((key: string, leader: BrokerId) => number | undefined) | undefined> {
+    const effort = new Effort();
     const weights = new Map<string, number>();
     const others = new Map<BrokerId, number>();
     for (const brokerId of this.#loads.keys()) if (!brokers.has(brokerId)) this.#loads.delete(brokerId);
@@ -140,19 +149,28 @@ export class LeaderSpread {
         rest -= weight;
       }
       others.set(brokerId, Math.max(0, rest) / Math.max(1, load.partitions - load.heaviest.length));
+      if (effort.spend(PARTITION_EFFORT * load.heaviest.length)) yield;
     }
     return (key, leader) => weights.get(`${leader}/${key}`) ?? others.get(leader);
   }
 }
 
 /** Leader racks can keep the counts uneven for ever. Then every check plans, and must not follow loads that are negligible. */
-function withoutNoise(partitions: readonly Partition[]): readonly Partition[] {
+function* withoutNoise(partitions: readonly Partition[]): Sliced<readonly Partition[]> {
   const isQuiet = partitions.reduce((sum, { load = 0 }) => sum + load, 0) < MIN_LOAD;
-  return isQuiet ? partitions.map((partition) => ({ ...partition, load: 0 })) : partitions;
+  if (!isQuiet) return partitions;
+  const effort = new Effort();
+  const unloaded: Partition[] = [];
+  for (const partition of partitions) {
+    unloaded.push({ ...partition, load: 0 });
+    if (effort.spend(PARTITION_EFFORT)) yield;
+  }
+  return unloaded;
 }
 
 /** Reports whether planning is worthwhile. Ignores brokers without replicas, because they cannot lead anything. */
-function isUneven(partitions: readonly Partition[], settled: ReadonlySet<BrokerId>): boolean {
+function* isUneven(partitions: readonly Partition[], settled: ReadonlySet<BrokerId>): Sliced<boolean> {
+  const effort = new Effort();
   const led = new Map<BrokerId, { count: number; load: number }>();
   for (const { replicas, load = 0 } of partitions) {
     replicas.forEach((brokerId, at) => {
@@ -163,6 +181,7 @@ function isUneven(partitions: readonly Partition[], settled: ReadonlySet<BrokerI
       broker.count++;
       broker.load += load;
     });
+    if (effort.spend(replicas.length)) yield;
   }
   const differs = (values: readonly number[], least: number, share: number): boolean => {
     const mean = values.reduce((sum, value) => sum + value, 0) / Math.max(1, values.length);
@@ -178,13 +197,13 @@ function isUneven(partitions: readonly Partition[], settled: ReadonlySet<BrokerI
     differs(
       brokers.map(({ load }) => load),
       MIN_LOAD,
-      LOAD_BEGIN,
+      LOAD_GAP_TO_BEGIN,
     )
   );
 }
 
 /** Returns records for the moves that are still valid, skipping partitions that have changed since they were planned. */
-export function preferenceRecords(image: MetadataImage, moves: readonly BalanceMove[]): MetadataRecord[] {
+export function preferenceRecords(image: MetadataImage, moves: readonly PlannedMove[]): MetadataRecord[] {
   return moves.flatMap(({ topic: name, partition: number, replicas, target }) => {
     const topicId = image.topicIds.get(name);
     const topic = topicId && image.topics.get(topicId);

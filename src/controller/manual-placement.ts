@@ -1,11 +1,12 @@
 /**
- * Creates topics and partitions whose replicas the user places explicitly. These are functions of the newest image, which the runtime runs
- * on the leading controller.
+ * Creates topics and partitions whose replicas the user places explicitly, and pins them. These are functions of the newest image, which
+ * the runtime runs on the leading controller.
  */
 import { FlotillaError } from '../base/errors.ts';
 import { type BrokerId, METADATA_TOPIC_ID } from '../base/ids.ts';
 import { acceptsReplicas, type MetadataImage } from '../metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
+import { pinRecords } from './pins.ts';
 import { checkPartitions, checkTopicName, refuseColliding } from './policy.ts';
 import { findTopic, isAwaited, refuseExisting, replicationFactorOf } from './topics.ts';
 import type { PlacePartitions, PlaceTopic } from './types.ts';
@@ -30,7 +31,11 @@ export function placeTopicRecords(
   const settings = new Map(Object.entries(configs));
   validateConfigs(settings);
   const replicas = partitions[0]?.length ?? 0;
-  return [{ type: 'createTopic', topicId, name, configs: settings, ...placed(image, { name, first: 0, partitions, replicas }) }];
+  const placement = placed(image, { name, first: 0, partitions, replicas });
+  return [
+    { type: 'createTopic', topicId, name, configs: settings, ...placement },
+    ...pinRecords(image, topicId, [...partitions.keys()], true),
+  ];
 }
 
 /**
@@ -48,7 +53,9 @@ export function placePartitionsRecords(
     throw new FlotillaError('INVALID_PARTITIONS', `Topic '${name}' now has ${topic.partitions.length} partitions, not ${present}.`);
   }
   const replicas = replicationFactorOf(topic);
-  return [{ type: 'addPartitions', topicId: topic.topicId, ...placed(image, { name, first: present, partitions, replicas }) }];
+  const placement = placed(image, { name, first: present, partitions, replicas });
+  const added = partitions.map((_brokers, at) => present + at);
+  return [{ type: 'addPartitions', topicId: topic.topicId, ...placement }, ...pinRecords(image, topic.topicId, added, true)];
 }
 
 interface RequestedPlacement {

@@ -9,6 +9,7 @@ import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
 import { SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../base/internal-topics.ts';
 import {
+  BALANCER_LEVEL,
   FEATURE_LEVEL,
   KAFKA_PARITY_LEVEL,
   MIGRATION_LEVEL,
@@ -22,12 +23,16 @@ import type { MetadataRecord } from '../metadata/records.ts';
 import { hasSchemaId, type SchemaIdsRecord } from '../metadata/schema-ids.ts';
 import { levelOfRecord } from '../metadata/security-records.ts';
 import type { Configuration } from '../raft/core/types.ts';
+import { checkRoom } from './balancer/admission.ts';
+import { reportedLimits } from './balancer/capacity.ts';
+import type { UsageReports } from './balancer/usage-reports.ts';
 import { brokerConfigRecords, type ValidateBrokerConfigs } from './broker-configs.ts';
 import { brokerStateRecords, machineStateRecords } from './broker-state.ts';
 import { metricsSubscriptionRecords } from './client-metrics.ts';
 import { groupConfigsRecords } from './group-configs.ts';
 import { placePartitionsRecords, placeTopicRecords } from './manual-placement.ts';
 import { recoverPartitionRecords } from './partition-recovery.ts';
+import { upgradePinRecords } from './pins.ts';
 import { controllersRecords } from './quorum-members.ts';
 import { replicationFactorRecords } from './replication-factor.ts';
 import { securityRecords } from './security.ts';
@@ -38,6 +43,8 @@ import type { Operation } from './types.ts';
 export interface OperationInput {
   /** The random seed for placement. It is drawn outside the operation, because the operation may run more than once. */
   readonly seed: number;
+  /** What the brokers have reported about their disks and limits. */
+  readonly reports: UsageReports;
   /** Returns the highest feature level that a broker supports according to its heartbeats, or undefined if it is not live. */
   readonly maxFeatureLevel: (brokerId: BrokerId) => number | undefined;
   readonly validateBrokerConfigs: ValidateBrokerConfigs;
@@ -60,9 +67,9 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
   checkLevel(image, operation.type === 'changeSecurity' ? SECURITY_LEVEL : OPERATIONS_LEVEL);
   switch (operation.type) {
     case 'growTopic':
-      return growTopicRecords(image, operation, input.seed);
+      return growTopicRecords(image, operation, { seed: input.seed, limitsOf: reportedLimits(image, input.reports) });
     case 'setReplicationFactor':
-      return replicationFactorRecords(image, operation, input.seed);
+      return replicationFactorRecords(image, operation, input);
     case 'changeBrokerState':
       return brokerStateRecords(image, operation);
     case 'changeMachineState':
@@ -80,9 +87,9 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
       checkLevel(image, MIGRATION_LEVEL);
       return metricsSubscriptionRecords(image, operation);
     case 'placeTopic':
-      return placeTopicRecords(image, operation, input.validateTopicConfig);
+      return checkRoom(image, input.reports, placeTopicRecords(image, operation, input.validateTopicConfig));
     case 'placePartitions':
-      return placePartitionsRecords(image, operation);
+      return checkRoom(image, input.reports, placePartitionsRecords(image, operation));
     case 'changeSecurity':
       for (const change of operation.changes) checkLevel(image, levelOfRecord(change));
       return securityRecords(image.security, operation, image.featureLevel >= TEAMS_LEVEL);
@@ -125,5 +132,6 @@ function raiseFeatureLevel(image: MetadataImage, level: number, { maxFeatureLeve
     if (reads === undefined) refuse(`Broker ${brokerId} is down, so its supported feature level is unknown. Start it or decommission it.`);
     else if (reads < level) refuse(`Broker ${brokerId} supports levels up to ${reads}. Upgrade it first.`);
   }
-  return [{ type: 'featureLevel', level }];
+  const pins = image.featureLevel < BALANCER_LEVEL && level >= BALANCER_LEVEL ? upgradePinRecords(image) : [];
+  return [{ type: 'featureLevel', level }, ...pins];
 }

@@ -4,12 +4,9 @@
  * broker/partition/succession.ts.
  */
 import { FlotillaError } from '../base/errors.ts';
-import { OPERATIONS_LEVEL } from '../metadata/feature-levels.ts';
-import { type MetadataImage, namedReplicas, type PartitionImage, type TopicImage } from '../metadata/image.ts';
+import { type MetadataImage, namedReplicas, type PartitionImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
-import { TargetBrokers } from './evacuation.ts';
-import { heldOn, isLost, ReplicaIds, targetRecord, wantedReplicas } from './reassignment.ts';
-import { hasHealthyMajority, isHealthy, REPAIRS_PER_ENTRY, type Repairs } from './repair.ts';
+import { hasHealthyMajority, isHealthy } from './replica-health.ts';
 import { findTopic } from './topics.ts';
 import type { RecoverPartition } from './types.ts';
 
@@ -61,40 +58,4 @@ function checkStuck(image: MetadataImage, what: string, partition: PartitionImag
     'INELIGIBLE_REPLICA',
     `A majority of the replicas of ${what} is intact, on live brokers (${there.join(', ')}), and can elect a leader. Wait for the election, and check flotilla raft describe ${what}.`,
   );
-}
-
-/** Plans targets that restore the replicas that partitions gave up in their last recovery, as brokers become available. */
-export function restoreReplicas(image: MetadataImage): Repairs {
-  const records: MetadataRecord[] = [];
-  let stuck = 0;
-  const due = image.featureLevel < OPERATIONS_LEVEL ? [] : [...owed(image)];
-  if (due.length === 0) return { records, stuck };
-  const targetBrokers = new TargetBrokers(image, new Set());
-  const ids = new ReplicaIds(image);
-  for (const [at, { topic, partition }] of due.entries()) {
-    if (records.length >= REPAIRS_PER_ENTRY) return { records, stuck: stuck + due.length - at };
-    const wanted = wantedReplicas(partition);
-    const taken = new Set(wanted.map(({ brokerId }) => brokerId));
-    const added = Array.from({ length: partition.owedReplicas }, () => targetBrokers.take(topic, taken)).flatMap(
-      (targetBroker) => targetBroker ?? [],
-    );
-    if (added.length === 0) stuck++;
-    else {
-      const replicas = added.map(
-        ({ brokerId, directoryId }) => heldOn(image, partition, brokerId) ?? { replicaId: ids.take(), brokerId, directoryId },
-      );
-      records.push(targetRecord(topic, partition, [...wanted, ...replicas]));
-    }
-  }
-  return { records, stuck };
-}
-
-/** Yields partitions that are owed replicas. Moves in flight and replacements of lost replicas must finish first. */
-function* owed(image: MetadataImage): Generator<{ readonly topic: TopicImage; readonly partition: PartitionImage }> {
-  for (const topic of image.topics.values()) {
-    for (const partition of topic.partitions) {
-      if (partition.owedReplicas === 0 || partition.target !== undefined) continue;
-      if (!partition.replicas.some((replica) => isLost(image, partition, replica))) yield { topic, partition };
-    }
-  }
 }

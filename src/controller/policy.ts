@@ -6,6 +6,8 @@ import type { MetadataImage } from '../metadata/image.ts';
 
 /** The most partitions that one topic may have. */
 export const MAX_PARTITIONS = 100_000;
+/** The setting that limits the number of replicas on a broker. */
+export const MAX_REPLICAS_KEY = 'flotilla.broker.replicas.max';
 /** The maximum length of a topic name. This is Kafka's limit, which keeps its `name-partition` directory names within 255 bytes. */
 export const MAX_TOPIC_NAME = 249;
 

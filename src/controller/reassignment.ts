@@ -12,10 +12,19 @@
  */
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId, ReplicaId } from '../base/ids.ts';
-import { MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
-import { type MetadataImage, namedReplicas, type PartitionImage, type ReplicaAssignment, type TopicImage } from '../metadata/image.ts';
+import type { MoveReason } from '../base/move-reasons.ts';
+import { BALANCER_LEVEL, MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
+import {
+  isRetiring,
+  type MetadataImage,
+  namedReplicas,
+  type PartitionImage,
+  type ReplicaAssignment,
+  type TopicImage,
+} from '../metadata/image.ts';
 import { leavingOf } from '../metadata/partition-replicas.ts';
 import type { MetadataRecord, SetTargetRecord } from '../metadata/records.ts';
+import { pinRecords } from './pins.ts';
 import { findTopic } from './topics.ts';
 import type { CommittedConfiguration, Reassignment, ReplicaReport } from './types.ts';
 
@@ -38,7 +47,8 @@ export class ReplicaIds {
 }
 
 /**
- * Returns the requested targets. Skips partitions that are already on those brokers or moving there.
+ * Returns the requested targets, and the pins that keep the balancer from undoing them. A partition that is already on those brokers, or
+ * moving there, gets only its pin. A cancellation pins the partition too, because the balancer would otherwise start its move again.
  * Throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REPLICA_ASSIGNMENT, REASSIGNMENT_IN_PROGRESS, NO_REASSIGNMENT_IN_PROGRESS,
  * INVALID_REQUEST or UNSUPPORTED_VERSION.
  */
@@ -57,7 +67,7 @@ export function reassignRecords(image: MetadataImage, changes: readonly Reassign
   }
   const ids = new ReplicaIds(image);
   const seen = new Set<string>();
-  return changes.flatMap(({ topic: name, topicId, partition: number, brokers }) => {
+  return changes.flatMap(({ topic: name, topicId, partition: number, brokers, pin = true }) => {
     const topic = findTopic(image, { name, topicId });
     const partition = topic.partitions[number];
     const what = `${name}-${number}`;
@@ -66,7 +76,9 @@ export function reassignRecords(image: MetadataImage, changes: readonly Reassign
     }
     if (seen.has(what)) throw new FlotillaError('INVALID_REQUEST', `${what} is named twice.`);
     seen.add(what);
-    return brokers === undefined ? cancelled(topic, partition) : moved(image, topic, partition, brokers, ids);
+    const targets = brokers === undefined ? cancelled(topic, partition) : moved(image, topic, partition, brokers, ids);
+    const pins = (partition.pinned === true) === pin ? [] : pinRecords(image, topic.topicId, [number], pin);
+    return [...targets, ...pins];
   });
 }
 
@@ -140,11 +152,11 @@ function moved(
 }
 
 /**
- * Throws REASSIGNMENT_IN_PROGRESS if the partition is moving to other brokers. Replacing a replica in place, or cancelling a move, does not
- * count.
+ * Throws REASSIGNMENT_IN_PROGRESS if the partition is moving to other brokers at an operator's request. Replacing a replica in place, or
+ * cancelling a move, does not count. Neither does a move of the balancer, because an operator's request overrules it.
  */
 export function checkFree({ name }: TopicImage, { partition, replicas, target }: PartitionImage): void {
-  if (target === undefined) return;
+  if (target === undefined || target.reason !== undefined) return;
   const present = new Set(replicas.map(({ brokerId }) => brokerId));
   if (target.replicas.length === replicas.length && target.replicas.every(({ brokerId }) => present.has(brokerId))) return;
   throw new FlotillaError(
@@ -196,6 +208,24 @@ function replicaOn(image: MetadataImage, partition: PartitionImage, brokerId: Br
 /** Returns the replicas that the partition should end up with. */
 export function wantedReplicas({ target, replicas }: PartitionImage): readonly ReplicaAssignment[] {
   return target?.replicas ?? replicas;
+}
+
+/** Returns the replicas of the partition's target that are not voters yet. */
+export function addedReplicas({ target, replicas }: PartitionImage): readonly ReplicaAssignment[] {
+  return target?.replicas.filter(({ replicaId }) => !replicas.some((voter) => voter.replicaId === replicaId)) ?? [];
+}
+
+/**
+ * Returns why the partition is moving, or undefined if an operator asked for it. The metadata stores no reasons below feature level 17, so
+ * there the reason follows from the partition and from the replicas that the move drops.
+ */
+export function moveReasonOf(image: MetadataImage, partition: PartitionImage): MoveReason | undefined {
+  const { target, replicas } = partition;
+  if (target === undefined || image.featureLevel >= BALANCER_LEVEL) return target?.reason;
+  if (partition.recoveries.length > 0 && target.replicas.length > replicas.length) return 'lost-replica';
+  const dropped = replicas.filter(({ replicaId }) => !target.replicas.some((wanted) => wanted.replicaId === replicaId));
+  if (dropped.some((replica) => isLost(image, partition, replica) || image.brokers.get(replica.brokerId)?.fenced)) return 'lost-replica';
+  return dropped.some(({ brokerId }) => isRetiring(image.brokers.get(brokerId))) ? 'decommission' : undefined;
 }
 
 /** Reports whether the replica's directory is gone or its broker has given it up. */

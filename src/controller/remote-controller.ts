@@ -43,7 +43,15 @@ import type {
   RegisterBroker,
   ReplicaReport,
 } from './types.ts';
-import { configsFromWire, configsToWire, operationToWire, optionalTopicIdToBytes, quorumFromWire, replicaToWire } from './wire.ts';
+import {
+  configsFromWire,
+  configsToWire,
+  operationToWire,
+  optionalTopicIdToBytes,
+  quorumFromWire,
+  replicaToWire,
+  usageToWire,
+} from './wire.ts';
 
 /** The timeout of one attempt. A controller that hangs must not use up the caller's whole deadline. */
 export const TRY_TIMEOUT_MS = 5_000;
@@ -385,7 +393,7 @@ class RemoteController implements Controller {
   }
 
   async heartbeat(heartbeat: BrokerHeartbeat, signal: AbortSignal): Promise<void> {
-    const { brokerId, incarnation, leaders, stopping, metadataIndex, maxFeatureLevel, load } = heartbeat;
+    const { brokerId, incarnation, leaders, stopping, metadataIndex, maxFeatureLevel, load, maxReplicas = 0, usage } = heartbeat;
     const message = create(BrokerHeartbeatRequestSchema, {
       brokerId,
       incarnation: BigInt(incarnation),
@@ -394,6 +402,8 @@ class RemoteController implements Controller {
       metadataIndex: BigInt(metadataIndex),
       maxFeatureLevel,
       load: load && { ...load, heaviest: load.heaviest.map((each) => ({ ...each, topicId: topicIdToBytes(each.topicId) })) },
+      maxReplicas,
+      usage: usage && usageToWire(usage),
     });
     await this.#call(Service.method.brokerHeartbeat, message, signal, REPEATABLE_TRY_TIMEOUT_MS);
   }
@@ -403,12 +413,13 @@ class RemoteController implements Controller {
     { validateOnly }: { readonly validateOnly: boolean },
     signal: AbortSignal,
   ): Promise<{ readonly index: number }> {
-    const partitions = changes.map(({ topic, topicId, partition, brokers }) => ({
+    const partitions = changes.map(({ topic, topicId, partition, brokers, pin }) => ({
       topic,
       topicId: optionalTopicIdToBytes(topicId),
       partition,
       brokers: [...(brokers ?? [])],
       cancel: brokers === undefined,
+      unpinned: pin === false,
     }));
     const message = create(ReassignPartitionsRequestSchema, { partitions, validateOnly, timeoutMs: TRY_TIMEOUT_MS, forwarded: true });
     const { metadataIndex } = await this.#call(Admin.method.reassignPartitions, message, signal);

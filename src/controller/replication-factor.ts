@@ -5,8 +5,10 @@
  */
 
 import { must } from '../base/assert.ts';
+import { byteSize } from '../base/byte-size.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { byMachine, domainsOf, mayHold, sharedDomainCount } from '../base/failure-domains.ts';
+import { many } from '../base/format-value.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
 import { bestRanked, leaderRacksOf, rackRank } from '../base/leader-racks.ts';
 import {
@@ -19,15 +21,18 @@ import {
   type ReplicaAssignment,
 } from '../metadata/image.ts';
 import type { MetadataRecord, ReplicaReference, SetTargetsRecord } from '../metadata/records.ts';
-import { addReplicas, type PlacementBroker } from './placement.ts';
-import { checkReplicas, ONE_A_MACHINE } from './policy.ts';
+import { measureBrokers } from './balancer/capacity.ts';
+import type { UsageReports } from './balancer/usage-reports.ts';
+import { runToEnd } from './planner/effort.ts';
+import { addReplicas, type GrowingPartition, type PlacementBroker } from './planner/new-replicas.ts';
+import { checkReplicas, MAX_REPLICAS_KEY, ONE_A_MACHINE } from './policy.ts';
 import { checkFree, heldOn, isLost } from './reassignment.ts';
 import { findTopic, withLoads } from './topics.ts';
 
 /**
  * Returns no records if every partition already has that many replicas, or a target with that many.
  *
- * New replicas go to live, active brokers on other machines, preferring other racks and then the least loaded brokers. When replicas are
+ * The planner places new replicas on live, active brokers that have room for them (planner/new-replicas.ts). When replicas are
  * dropped, the live and intact ones are kept if possible, including the preferred leader. Among the rest, the first to go are on draining
  * or leaving brokers, then on a machine or rack with another replica, then in the worst leader racks, then on the most loaded brokers.
  *
@@ -36,7 +41,7 @@ import { findTopic, withLoads } from './topics.ts';
 export function replicationFactorRecords(
   image: MetadataImage,
   request: { readonly topic: string; readonly topicId?: TopicId | undefined; readonly replicas: number },
-  seed: number,
+  { seed, reports }: { readonly seed: number; readonly reports: UsageReports },
 ): MetadataRecord[] {
   const { topic: name, topicId, replicas } = request;
   checkReplicas(replicas);
@@ -45,13 +50,18 @@ export function replicationFactorRecords(
   const changing = topic.partitions.filter((partition) => assigned(partition).length !== replicas);
   if (changing.length === 0) return [];
   for (const partition of changing) checkFree(topic, partition);
-  const brokers = withLoads(image, [...image.brokers.values()]);
+  const capacities = runToEnd(measureBrokers(image, reports));
+  const brokers = withLoads(image, [...image.brokers.values()], (brokerId) => capacities.get(brokerId) ?? {});
   const growing = changing.filter((partition) => assigned(partition).length < replicas);
   for (const partition of growing) checkEnoughBrokers(image, name, partition, replicas, eligible);
-  const held = growing.map((partition) => assigned(partition).map(({ brokerId }) => brokerId));
-  const takerIds = new Set(eligible.map(({ brokerId }) => brokerId));
+  const present = growing.map((partition) => ({
+    brokers: assigned(partition).map(({ brokerId }) => brokerId),
+    bytes: reports.sizeOf(image, topic.topicId, partition) ?? 0,
+  }));
+  const eligibleIds = new Set(eligible.map(({ brokerId }) => brokerId));
   const leaderRacks = leaderRacksOf(topic);
-  const added = addReplicas(brokers, held, replicas, { seed, takes: (brokerId) => takerIds.has(brokerId), leaderRacks });
+  const added = addReplicas(brokers, present, replicas, { seed, isEligible: (brokerId) => eligibleIds.has(brokerId), leaderRacks });
+  if (added === undefined) throw noRoom(name, present, replicas);
   const addedTo = new Map(growing.map((partition, at) => [partition, added[at] ?? []]));
   const shrinking = new Shrinking(image, brokers, leaderRacks);
   const disks = new Disks(image);
@@ -76,6 +86,16 @@ export function replicationFactorRecords(
     targets,
   };
   return [record];
+}
+
+function noRoom(topic: string, partitions: readonly GrowingPartition[], replicas: number): FlotillaError {
+  const added = partitions.reduce((sum, { brokers }) => sum + replicas - brokers.length, 0);
+  const bytes = partitions.reduce((sum, partition) => sum + (replicas - partition.brokers.length) * partition.bytes, 0);
+  return new FlotillaError(
+    'INVALID_REPLICATION_FACTOR',
+    `The brokers have no room for ${many(added, 'more replica')} of ${topic}, with ${byteSize(bytes)} in all. ` +
+      `Run flotilla balancer status to see their free space and their ${MAX_REPLICAS_KEY}. Then free space, or add a broker.`,
+  );
 }
 
 function assigned({ replicas, target }: PartitionImage): readonly ReplicaAssignment[] {

@@ -2,18 +2,32 @@
 import { must } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { byMachine, onOneMachine } from '../base/failure-domains.ts';
+import { many } from '../base/format-value.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
+import { isInternal } from '../base/internal-topics.ts';
 import { leaderRacksOf } from '../base/leader-racks.ts';
 import { acceptsReplicas, type BrokerRegistration, type MetadataImage, type TopicImage } from '../metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
-import { type PlacementBroker, placeReplicas } from './placement.ts';
-import { checkMachines, checkPartitions, checkReplicas, refuseColliding } from './policy.ts';
+import { type PlacementBroker, placeReplicas } from './planner/new-replicas.ts';
+import type { BrokerLimits } from './planner/types.ts';
+import { checkMachines, checkPartitions, checkReplicas, MAX_REPLICAS_KEY, refuseColliding } from './policy.ts';
 import type { AlterTopicConfigs, CreateTopic } from './types.ts';
 
-export interface TopicDraw {
-  readonly topicId: TopicId;
-  /** The random seed for placement. It is drawn outside the operation, which must be a pure function of the image. */
+/** The number of brokers that a refusal lists. */
+const MAX_BROKERS_SHOWN = 5;
+
+/** Returns what a broker has last reported about its disk and its limit on replicas. */
+export type LimitsOf = (brokerId: BrokerId) => BrokerLimits;
+
+/** What the placement of new partitions needs besides the image. */
+export interface PlacementInput {
+  /** The random seed. It is drawn outside the operation, which must be a pure function of the image. */
   readonly seed: number;
+  readonly limitsOf: LimitsOf;
+}
+
+export interface TopicDraw extends PlacementInput {
+  readonly topicId: TopicId;
 }
 
 /** Throws TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION (a colliding name), INVALID_PARTITIONS or INVALID_REPLICATION_FACTOR. */
@@ -21,8 +35,7 @@ export function createTopicRecord(image: MetadataImage, request: CreateTopic, dr
   refuseExisting(image, request.name);
   if (request.refuseColliding === true) refuseColliding(image, request.name);
   checkPartitions(request.partitions);
-  const { topicId, seed } = draw;
-  return { type: 'createTopic', topicId, name: request.name, configs: request.configs, ...place(image, request, seed) };
+  return { type: 'createTopic', topicId: draw.topicId, name: request.name, configs: request.configs, ...place(image, request, draw) };
 }
 
 /** Throws TOPIC_ALREADY_EXISTS, or LEADER_NOT_AVAILABLE while a restore may still need the name. */
@@ -34,12 +47,12 @@ export function refuseExisting({ topicIds, restore }: MetadataImage, name: strin
 
 /**
  * Appends partitions with the same number of replicas as the existing ones. Corresponds to Kafka's CreatePartitions (KIP-195).
- * Throws UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS (fewer than the current number) or INVALID_REPLICATION_FACTOR.
+ * Throws UNKNOWN_TOPIC_OR_PARTITION, INVALID_PARTITIONS (fewer than the current number, or more than fit) or INVALID_REPLICATION_FACTOR.
  */
 export function growTopicRecords(
   image: MetadataImage,
   { topic: name, topicId, partitions }: { readonly topic: string; readonly topicId?: TopicId | undefined; readonly partitions: number },
-  seed: number,
+  input: PlacementInput,
 ): MetadataRecord[] {
   checkPartitions(partitions);
   const topic = findTopic(image, { name, topicId });
@@ -52,7 +65,7 @@ export function growTopicRecords(
     );
   }
   const replicas = replicationFactorOf(topic);
-  const placement = place(image, { partitions: partitions - present, replicas, configs: topic.configs }, seed);
+  const placement = place(image, { name: topic.name, partitions: partitions - present, replicas, configs: topic.configs }, input);
   return [{ type: 'addPartitions', topicId: topic.topicId, ...placement }];
 }
 
@@ -61,19 +74,30 @@ export function replicationFactorOf({ partitions }: TopicImage): number {
   return partitions.reduce((most, { target, replicas }) => Math.max(most, (target?.replicas ?? replicas).length), 0);
 }
 
-/** Throws INVALID_REPLICATION_FACTOR. */
+/**
+ * Places new partitions of the topic `name`. Throws INVALID_REPLICATION_FACTOR, or INVALID_PARTITIONS if the brokers cannot hold that many
+ * replicas. Internal topics are exempt from that limit, because groups and transactions do not work without them.
+ */
 export function place(
   image: MetadataImage,
-  { partitions, replicas, configs }: Pick<CreateTopic, 'partitions' | 'replicas' | 'configs'>,
-  seed: number,
+  { name, partitions, replicas, configs }: Pick<CreateTopic, 'name' | 'partitions' | 'replicas' | 'configs'>,
+  { seed, limitsOf }: PlacementInput,
 ): Pick<CreateTopicRecord, 'firstReplicaId' | 'disks' | 'partitions'> {
   const live = [...image.brokers.values()].filter(acceptsReplicas);
   checkReplicas(replicas);
   const { down, onDown } = downBrokersFor(image, live, replicas);
   if (onDown === 0) checkMachines(replicas, live);
   const racks = leaderRacksOf({ configs });
-  const placed = placeReplicas(withLoads(image, live), partitions, replicas - onDown, seed, racks);
-  const awaited = onDown === 0 ? [] : placeReplicas(withLoads(image, down), partitions, onDown, seed, racks);
+  const limits: LimitsOf = isInternal(name) ? (brokerId) => ({ disk: limitsOf(brokerId).disk }) : limitsOf;
+  const placeOn = (registered: readonly BrokerRegistration[], count: number): BrokerId[][] => {
+    const brokers = withLoads(image, registered, limits);
+    const room = brokers.reduce((sum, broker) => sum + Math.max(0, (broker.maxReplicas ?? Number.POSITIVE_INFINITY) - broker.replicas), 0);
+    const placed = partitions * count <= room ? placeReplicas(brokers, partitions, count, seed, racks) : undefined;
+    if (placed === undefined) throw tooManyReplicas(brokers, partitions, replicas);
+    return placed;
+  };
+  const placed = placeOn(live, replicas - onDown);
+  const awaited = onDown === 0 ? [] : placeOn(down, onDown);
   const eligible = [...live, ...down];
   const indexOf = new Map(eligible.map((broker, index) => [broker.brokerId, index]));
   return {
@@ -83,6 +107,17 @@ export function place(
       [...brokers, ...(awaited[at] ?? [])].map((brokerId) => must(indexOf.get(brokerId), 'placed on a known broker', brokerId)),
     ),
   };
+}
+
+function tooManyReplicas(brokers: readonly PlacementBroker[], partitions: number, replicas: number): FlotillaError {
+  const shown = brokers.slice(0, MAX_BROKERS_SHOWN);
+  const counts = shown.map((broker) => `broker ${broker.brokerId} has ${broker.replicas} of ${broker.maxReplicas ?? 'any number'}`);
+  const more = brokers.length > shown.length ? ', …' : '';
+  return new FlotillaError(
+    'INVALID_PARTITIONS',
+    `The brokers have no room for ${many(partitions, 'partition')} with ${many(replicas, 'replica')} each. ${MAX_REPLICAS_KEY} limits their replicas: ${counts.join(', ')}${more}. ` +
+      'Ask for fewer partitions, or add brokers or memory. The default of the setting follows the memory limit.',
+  );
 }
 
 /**
@@ -158,8 +193,8 @@ export function leaderRecords(
   return records;
 }
 
-/** Returns the brokers with their current loads. Scans all partitions, so that topics with few partitions are also spread evenly. */
-export function withLoads(image: MetadataImage, brokers: readonly BrokerRegistration[]): PlacementBroker[] {
+/** Returns the brokers with their loads and limits. Scans all partitions, so that topics with few partitions are also spread evenly. */
+export function withLoads(image: MetadataImage, brokers: readonly BrokerRegistration[], limitsOf: LimitsOf): PlacementBroker[] {
   const loads = new Map<BrokerId, { replicas: number; leaders: number }>(
     brokers.map(({ brokerId }) => [brokerId, { replicas: 0, leaders: 0 }]),
   );
@@ -173,5 +208,8 @@ export function withLoads(image: MetadataImage, brokers: readonly BrokerRegistra
       });
     }
   }
-  return brokers.map(({ brokerId, rack, machine }) => ({ brokerId, rack, machine, ...must(loads.get(brokerId), 'load', brokerId) }));
+  return brokers.map(({ brokerId, rack, machine }) => {
+    const { disk, maxReplicas } = limitsOf(brokerId);
+    return { brokerId, rack, machine, disk, maxReplicas, ...must(loads.get(brokerId), 'load', brokerId) };
+  });
 }

@@ -179,6 +179,8 @@ export interface Reassignment {
   readonly partition: number;
   /** The new brokers, preferred leader first. Undefined cancels the reassignment in progress. */
   readonly brokers: readonly BrokerId[] | undefined;
+  /** False hands the partition to the balancer, which may move it again. Default: true, which keeps it on these brokers. */
+  readonly pin?: boolean | undefined;
 }
 
 export interface ReplicaReport {
@@ -276,6 +278,37 @@ export interface BrokerHeartbeat {
   readonly maxFeatureLevel: number;
   /** Sent only with some heartbeats. */
   readonly load?: LeaderLoad | undefined;
+  /** The broker's flotilla.broker.replicas.max. Not set by earlier releases, which send no usage either. */
+  readonly maxReplicas?: number | undefined;
+  /** Sent only with some heartbeats. */
+  readonly usage?: UsageReport | undefined;
+}
+
+/** A broker's disk, and all its open replicas. */
+export interface UsageReport {
+  /** Undefined if the broker could not measure it. */
+  readonly disk: DiskReport | undefined;
+  readonly topics: readonly TopicUsage[];
+}
+
+/** The file system of a broker's data directory. Sizes are in bytes. */
+export interface DiskReport {
+  /** Identifies the file system on the broker's machine. Empty if that is not known. */
+  readonly device: string;
+  readonly freeBytes: number;
+  /** The broker refuses records when less than this is free. */
+  readonly watermarkBytes: number;
+  /** The size of removed replicas that will be purged soon. */
+  readonly reclaimableBytes: number;
+}
+
+/** A broker's replicas of one topic. The three lists have one item for each replica. */
+export interface TopicUsage {
+  readonly topicId: TopicId;
+  readonly partitions: readonly number[];
+  /** The sizes on the local disk. */
+  readonly bytes: readonly number[];
+  readonly endOffsets: readonly number[];
 }
 
 /** A broker's load from the partitions that it leads. */

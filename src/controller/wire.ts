@@ -17,12 +17,14 @@ import {
   DescribeQuorumResponseSchema,
   type ReplicaIdentity,
   ReplicaIdentitySchema,
+  type UsageReport as UsageReportOnWire,
+  UsageReportSchema,
 } from '../gen/flotilla/v1/controller_pb.ts';
 import { type BrokerState, brokerStates, type ReplicaAssignment } from '../metadata/image.ts';
 import { type SecurityRecord, securityCodec } from '../metadata/security-records.ts';
 import { decodeRecords, encodeRecords } from '../rsm/codec.ts';
 import type { QuorumMember, QuorumStatus } from './quorum-status.ts';
-import type { ControllerHint, Operation, PlaceTopic } from './types.ts';
+import type { ControllerHint, Operation, PlaceTopic, UsageReport } from './types.ts';
 
 export function errorToWire(error: unknown, leader: ControllerHint | undefined): WireError {
   const known = error instanceof FlotillaError ? error : new FlotillaError('UNKNOWN_SERVER_ERROR', messageOf(error));
@@ -39,6 +41,29 @@ export function replicaToWire({ replicaId, brokerId, directoryId }: ReplicaAssig
 export function replicaFromWire({ replicaId, brokerId, directoryId }: ReplicaIdentity): ReplicaAssignment {
   if (!isUuid(directoryId)) throw new FlotillaError('INVALID_REQUEST', 'A directory id must have 32 hex digits.');
   return { replicaId: Number(replicaId) as ReplicaId, brokerId: brokerId as BrokerId, directoryId: directoryId as DirectoryId };
+}
+
+export function usageToWire({ disk, topics }: UsageReport): UsageReportOnWire {
+  const topicsOnWire = topics.map(({ topicId, partitions, bytes, endOffsets }) => ({
+    topicId: topicIdToBytes(topicId),
+    partitions: [...partitions],
+    bytes: [...bytes],
+    endOffsets: [...endOffsets],
+  }));
+  return create(UsageReportSchema, { ...(disk !== undefined && { disk }), topics: topicsOnWire });
+}
+
+/** Throws INVALID_REQUEST if a topic id is malformed. */
+export function usageFromWire({ disk, topics }: UsageReportOnWire): UsageReport {
+  return {
+    disk,
+    topics: topics.map(({ topicId, partitions, bytes, endOffsets }) => ({
+      topicId: topicIdFromBytes(topicId),
+      partitions,
+      bytes,
+      endOffsets,
+    })),
+  };
 }
 
 export function quorumToWire({ leader, leaderEpoch, highWatermark, voters, observers }: QuorumStatus): DescribeQuorumResponse {

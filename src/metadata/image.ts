@@ -114,6 +114,11 @@ export function acceptsReplicas({ fenced, state, roles }: BrokerRegistration): b
   return !fenced && state === 'active' && roles.broker;
 }
 
+/** Reports whether the broker must give up all its replicas, because it is being decommissioned or no longer has the broker role. */
+export function isRetiring(broker: BrokerRegistration | undefined): boolean {
+  return broker !== undefined && (broker.state === 'decommissioning' || !broker.roles.broker);
+}
+
 /** Returns the rack and machine of a broker. An unregistered broker shares neither with any other. */
 export function domainsIn({ brokers }: MetadataImage, brokerId: BrokerId): Domains {
   return domainsOf(brokers.get(brokerId) ?? { brokerId });

@@ -128,7 +128,8 @@ class GroupHost implements RaftHost, ReplicaHost {
       quiescedWith: (broker) => this.#quiescence.ledWith(broker),
     });
     const throttle = new ByteRateLimiter(() => settings.throttledBytesPerSecond);
-    this.#catchUp = new CatchUp({ scheduler: environment, log, settings, throttle });
+    const pace = new ByteRateLimiter(() => settings.pacedBytesPerSecond);
+    this.#catchUp = new CatchUp({ scheduler: environment, log, settings, throttle, pace });
     const lateCommits = (delayMs: number) => new LateCommits(environment, delayMs, () => this.#loop);
     this.#commits = { read: lateCommits(settings.lateCommitMs), unread: lateCommits(settings.unreadCommitMs) };
     this.#outbox = new Outbox(transport, this.#heartbeats, this.#lanes);
@@ -147,7 +148,7 @@ class GroupHost implements RaftHost, ReplicaHost {
       },
       fatal,
     });
-    this.#snapshots = this.#newSnapshotTransfer(throttle);
+    this.#snapshots = this.#newSnapshotTransfer(throttle, pace);
     this.#repairs = this.#newRepairs();
     this.#handOvers = this.#newHandOvers();
     this.#starts = new Starts(settings, this);
@@ -164,7 +165,7 @@ class GroupHost implements RaftHost, ReplicaHost {
     });
   }
 
-  #newSnapshotTransfer(throttle: ByteRateLimiter): SnapshotTransfer {
+  #newSnapshotTransfer(throttle: ByteRateLimiter, pace: ByteRateLimiter): SnapshotTransfer {
     const { environment, storage, transport, log, settings } = this.#options;
     const installing: SnapshotInstallOptions = {
       storage,
@@ -181,6 +182,7 @@ class GroupHost implements RaftHost, ReplicaHost {
       transport,
       settings,
       throttle,
+      pace,
       log,
       replica: (group) => this.#replicas.get(group),
       install: (replica, snapshot) => installSnapshot(installing, replica, snapshot),

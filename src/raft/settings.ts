@@ -52,6 +52,8 @@ export interface RaftHostSettings {
    * leader.replication.throttled.rate.
    */
   readonly throttledBytesPerSecond: number;
+  /** The limit on bytes per second of old entries and snapshots that go to paced learners (see Replica.pacesLearners). Read on each use. */
+  readonly pacedBytesPerSecond: number;
   /** The limit on concurrent snapshot transfers in each direction. */
   readonly maxSnapshotTransfers: number;
   /** The limit on the total snapshot bytes that this broker sends per second. */
@@ -96,6 +98,7 @@ export const defaultRaftHostSettings: RaftHostSettings = {
   maxCatchUpBytes: 32 * 1024 * 1024,
   catchUpBytesPerSecond: 128 * 1024 * 1024,
   throttledBytesPerSecond: Number.POSITIVE_INFINITY,
+  pacedBytesPerSecond: Number.POSITIVE_INFINITY,
   maxSnapshotTransfers: 4,
   snapshotBytesPerSecond: 1024 * 1024 * 1024,
   snapshotChunkBytes: 512 * 1024,

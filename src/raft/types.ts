@@ -126,6 +126,11 @@ export interface Replica {
    * or if no majority of the target's voters is in sync.
    */
   changeMembers(target: Members): number;
+  /**
+   * While this is true, a leader sends its learners the entries from before they joined at `pacedBytesPerSecond`. Later entries are not
+   * paced, so a learner catches up however fast the log grows. Default: false.
+   */
+  pacesLearners: boolean;
   /** Starts a campaign now, beginning with a pre-vote. */
   campaign(): void;
   /** True if the group has no ticks and no heartbeats. It may still be busy with records. */

@@ -3,7 +3,7 @@ import { balanceInput, evacuationInput } from '../../src/admin/balance.ts';
 import { readLayout } from '../../src/admin/layout.ts';
 import { Client } from '../../src/client/client.ts';
 import { MIN_LOAD } from '../../src/controller/leader-spread.ts';
-import { planBalance } from '../../src/controller/replica-balance.ts';
+import { planBalance } from '../../src/controller/planner/plans.ts';
 import { SimCluster } from '../../src/testing/world/cluster.ts';
 
 it('neither health nor a plan wants replicas on a dedicated controller', async () => {
@@ -15,7 +15,7 @@ it('neither health nor a plan wants replicas on a dedicated controller', async (
   await settle(admin.createTopic({ name: 'orders', partitions: 30, replicas: 3 }));
 
   const layout = await settle(readLayout(admin, undefined, {}));
-  expect(planBalance(...balanceInput(layout, undefined, MIN_LOAD))).toEqual([]);
+  expect(planBalance(...balanceInput(layout, undefined, MIN_LOAD)).moves).toEqual([]);
   expect(() => evacuationInput(layout, [1, 2, 3])).toThrow('Broker 1 is a dedicated controller');
   const findings = async () => JSON.stringify((await settle(admin.clusterHealth())).findings);
   expect(await findings()).not.toContain('replicas-uneven');

@@ -4,7 +4,7 @@ import { balanceInput } from '../../src/admin/balance.ts';
 import { readLayout } from '../../src/admin/layout.ts';
 import { preferredTransfers, transferAll } from '../../src/admin/preferred-leaders.ts';
 import { LEADER_RACKS } from '../../src/base/leader-racks.ts';
-import { planBalance } from '../../src/controller/replica-balance.ts';
+import { planBalance } from '../../src/controller/planner/plans.ts';
 import { electLeaders } from '../../src/kafka/api/elect-leaders.ts';
 import { KafkaCaller } from '../kafka/caller.ts';
 import { SimWorld } from './sim-world.ts';
@@ -178,7 +178,7 @@ describe('a topic with leader racks', () => {
     await world.settle(scene.prefer('west'));
     expect(await scene.findings()).toEqual({ 'leader-racks-unmet': ['orders (a partition has no replica in west)'] });
 
-    const moves = planBalance(...balanceInput(await world.settle(readLayout(admin, undefined, {})), undefined, 1));
+    const { moves } = planBalance(...balanceInput(await world.settle(readLayout(admin, undefined, {})), undefined, 1));
     await world.settle(admin.reassignPartitions(moves.map(({ topic, partition, target }) => ({ topic, partition, brokers: target }))));
     await scene.untilLedIn('west');
     expect(await scene.led([2, 5])).toEqual([4, 4]);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerId, ClusterId, TopicId } from '../../src/base/ids.ts';
-import { CALM_MS, SETTLED_MS, TRANSFERS_PER_PASS } from '../../src/controller/balance.ts';
+import { CALM_MS, SETTLED_MS, TRANSFERS_PER_PASS } from '../../src/controller/leader-return.ts';
 import { MAX_PARTITIONS } from '../../src/controller/policy.ts';
 import { wantedReplicas } from '../../src/controller/reassignment.ts';
 import { BUSY_TIMEOUTS } from '../../src/controller/sessions.ts';
@@ -351,7 +351,8 @@ describe('QuorumController', () => {
     group.elect(two.replica);
     await settled();
     expect(targets()).toEqual([undefined, undefined]);
-    await two.alive(1000, 1, 2, 3);
+    // The new controller plans on the first tick after it has heard from all brokers.
+    await two.alive(1500, 1, 2, 3);
     expect(targets()).toEqual([directory(99), directory(99)]);
     const { index } = two.metadata.image;
     await two.alive(5000, 1, 2, 3);

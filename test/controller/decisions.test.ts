@@ -2,12 +2,13 @@
  * Tests the decisions of the active controller, both requested and automatic. controller.test.ts tests adding and removing brokers and
  * topics.
  */
+
 import { describe, expect, test } from 'vitest';
 import type { BrokerId, ClusterId, DirectoryId, TopicId } from '../../src/base/ids.ts';
+import { REPAIRS_AT_A_TIME } from '../../src/controller/balancer/review.ts';
 import { MAX_PRODUCER_ID_BLOCK } from '../../src/controller/controller.ts';
-import { MOVES_AT_A_TIME } from '../../src/controller/evacuation.ts';
+import { MAX_REBUILDS } from '../../src/controller/planner/restore.ts';
 import { wantedReplicas } from '../../src/controller/reassignment.ts';
-import { REPAIRS_PER_ENTRY } from '../../src/controller/repair.ts';
 import type { Operation } from '../../src/controller/types.ts';
 import { encodeImage } from '../../src/metadata/checkpoint.ts';
 import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
@@ -119,24 +120,24 @@ test('a replica that cannot be replaced yet causes one warning, and is replaced 
 
 test('repairs that do not fit into one entry all finish without another trigger', async () => {
   const node = await cluster(3);
-  const { topicId } = await node.create('t', { partitions: REPAIRS_PER_ENTRY + 5, replicas: 3 });
+  const { topicId } = await node.create('t', { partitions: MAX_REBUILDS + 5, replicas: 3 });
   node.settings.brokerSessionTimeoutMs = 60_000;
   await node.controller.heartbeat({ ...stopping, brokerId: id(3) }, neverAborted);
   await node.register(3, { directoryId: directory(93) });
-  await node.environment.advance(5_000);
+  await node.alive(5_000, 1, 2, 3);
   const { partitions } = node.metadata.image.topics.get(topicId)!;
   expect(partitions.filter(({ target }) => target === undefined)).toEqual([]);
 });
 
 test('a decommissioned broker moves its partitions in limited batches and is then removed', async () => {
   const node = await cluster(4);
-  const { topicId } = await node.create('t', { partitions: 4 * (MOVES_AT_A_TIME + 3) });
+  const { topicId } = await node.create('t', { partitions: 4 * (REPAIRS_AT_A_TIME + 3) });
   const partitions = () => node.metadata.image.topics.get(topicId)!.partitions;
   await node.operate({ type: 'changeBrokerState', brokerId: id(4), state: 'decommissioning', force: false });
   for (let round = 0; round < 10 && node.broker(4) !== undefined; round++) {
     for (const brokerId of node.metadata.image.brokers.keys()) await node.heartbeat(brokerId);
     await node.environment.advance(1_000);
-    expect(partitions().filter(({ target }) => target !== undefined).length).toBeLessThanOrEqual(MOVES_AT_A_TIME);
+    expect(partitions().filter(({ target }) => target !== undefined).length).toBeLessThanOrEqual(REPAIRS_AT_A_TIME);
     for (const { partition, replicas, target, targetEpoch, leaderEpoch } of partitions()) {
       if (target === undefined) continue;
       const [from, to] = [replicas[0]!.brokerId, target.replicas[0]!.brokerId];

@@ -1,14 +1,17 @@
 /** The rules for leader racks, on random clusters. test/broker/leader-racks.sim.test.ts runs them on brokers. */
+
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import type { BrokerId } from '../../src/base/ids.ts';
 import { betterLeader, electedLeader, LEADER_RACKS, rackRank } from '../../src/base/leader-racks.ts';
 import { checkValuesLevel } from '../../src/broker/config/parity-values.ts';
-import { LeaderBalancer } from '../../src/controller/balance.ts';
+import { LeaderBalancer } from '../../src/controller/leader-return.ts';
 import { LeaderSpread } from '../../src/controller/leader-spread.ts';
-import { addReplicas, placeReplicas } from '../../src/controller/placement.ts';
-import { type BalancePartition, planBalance } from '../../src/controller/replica-balance.ts';
+import { runToEnd } from '../../src/controller/planner/effort.ts';
+import { addReplicas, placeReplicas } from '../../src/controller/planner/new-replicas.ts';
+import { planBalance } from '../../src/controller/planner/plans.ts';
+import type { PlannerPartition } from '../../src/controller/planner/types.ts';
 import type { MetadataRecord } from '../../src/metadata/records.ts';
 import { brokerRecord } from '../metadata/arbitrary.ts';
 import { Quorum, topicId } from './quorum.ts';
@@ -25,7 +28,7 @@ const clusters = fc
   })
   .map(({ sizes, ...rest }) => {
     const racks = sizes.flatMap((size, at) => Array<string>(size).fill(NAMES[at]!));
-    const brokers = racks.map((rack, at) => ({ brokerId: (at + 1) as BrokerId, rack, replicas: 0, leaders: 0, takes: true }));
+    const brokers = racks.map((rack, at) => ({ brokerId: (at + 1) as BrokerId, rack, replicas: 0, leaders: 0, eligible: true }));
     return { ...rest, brokers, rackOf: (brokerId: number | undefined) => racks[(brokerId ?? 0) - 1] };
   });
 
@@ -55,7 +58,12 @@ describe('with leader racks', () => {
     fc.assert(
       fc.property(clusters, ({ brokers, partitions, seed, named, rackOf }) => {
         const held = placeReplicas(brokers, partitions, 1, seed);
-        const added = addReplicas(brokers, held, 2, { seed, takes: () => true, leaderRacks: named });
+        const added = addReplicas(
+          brokers,
+          held.map((ids) => ({ brokers: ids, bytes: 0 })),
+          2,
+          { seed, isEligible: () => true, leaderRacks: named },
+        );
         for (const [at, [brokerId]] of added.entries()) {
           const missing = named.find((rack) => rack !== rackOf(held[at]?.[0]));
           if (missing !== undefined) expect(rackOf(brokerId)).toBe(missing);
@@ -69,15 +77,15 @@ describe('with leader racks', () => {
       fc.property(clusters, (cluster) => {
         const { brokers, partitions, replicas, seed, named } = cluster;
         const before = placeReplicas(brokers, partitions, replicas, seed).map(
-          (ids, partition): BalancePartition => ({ topic: 'orders', partition, replicas: ids, bytes: 0, leaderRacks: named }),
+          (ids, partition): PlannerPartition => ({ topic: 'orders', partition, replicas: ids, bytes: 0, leaderRacks: named }),
         );
-        const targets = new Map(planBalance(brokers, before).map(({ partition, target }) => [partition, target]));
+        const targets = new Map(planBalance(brokers, before).moves.map(({ partition, target }) => [partition, target]));
         const after = before.map((each) => ({ ...each, replicas: targets.get(each.partition) ?? each.replicas }));
         expectObeyed(
           cluster,
           after.map((each) => each.replicas),
         );
-        expect(planBalance(brokers, after)).toEqual([]);
+        expect(planBalance(brokers, after).moves).toEqual([]);
       }),
     );
   });
@@ -147,7 +155,7 @@ describe('the controller', () => {
     const spread = new LeaderSpread(() => 1);
     for (const brokerId of image.brokers.keys())
       spread.recordLoad(brokerId, { weight: brokerId === 1 ? 4 * weight : 0, partitions: 4, heaviest: [] });
-    const moves = [1, 2, 3].flatMap((nowMs) => spread.check(image, nowMs, new Set(brokers)));
+    const moves = [1, 2, 3].flatMap((nowMs) => runToEnd(spread.check(image, nowMs, new Set(brokers))));
     expect([...new Set(moves.map(({ target }) => target[0]))].sort()).toEqual(expected);
   });
 });

@@ -1,7 +1,9 @@
 /** Tests the choice of preferred leaders by measured load, over hours of virtual time. The metadata is real, and the load is synthetic. */
+
 import { describe, expect, test } from 'vitest';
 import type { BrokerId } from '../../src/base/ids.ts';
 import { LeaderSpread, MAX_MOVES_PER_CHECK, preferenceRecords, UNEVEN_CHECKS_REQUIRED } from '../../src/controller/leader-spread.ts';
+import { runToEnd } from '../../src/controller/planner/effort.ts';
 import { reassignRecords, reportRecords } from '../../src/controller/reassignment.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { Quorum, topicId } from './quorum.ts';
@@ -49,7 +51,7 @@ class Cluster {
   run(minutes: number): void {
     for (const end = this.now + minutes * MINUTE; this.now < end; this.now += STEP_MS) {
       for (const brokerId of this.telling) this.#report(brokerId);
-      const moves = this.spread.check(this.quorum.image, this.now, this.settled);
+      const moves = runToEnd(this.spread.check(this.quorum.image, this.now, this.settled));
       if (moves.length === 0) continue;
       this.changes.push([this.now, moves.length]);
       this.quorum.apply(preferenceRecords(this.quorum.image, moves));

@@ -1,19 +1,20 @@
 /** No code that chooses brokers may put two replicas of a partition on one machine. racks.test.ts tests racks alone. */
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { BrokerId, ClusterId, TopicId } from '../../src/base/ids.ts';
-import { evacuate, leavingBrokers } from '../../src/controller/evacuation.ts';
+import { UsageReports } from '../../src/controller/balancer/usage-reports.ts';
 import { operationRecords } from '../../src/controller/operations.ts';
-import { restoreReplicas } from '../../src/controller/partition-recovery.ts';
+import { planBalance } from '../../src/controller/planner/plans.ts';
 import { wantedReplicas } from '../../src/controller/reassignment.ts';
 import { forgottenAddresses, registrationRecords } from '../../src/controller/registrations.ts';
-import { planBalance } from '../../src/controller/replica-balance.ts';
 import { createTopicRecord } from '../../src/controller/topics.ts';
 import type { Operation, RegisterBroker } from '../../src/controller/types.ts';
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
 import { ALL_ROLES, type BrokerState, type MetadataImage } from '../../src/metadata/image.ts';
 import type { MetadataRecord } from '../../src/metadata/records.ts';
 import { brokerRecord, replica, uuid } from '../metadata/arbitrary.ts';
+import { repairs, unlimited } from './balancer/review.ts';
 import { refusalOf } from './quorum.ts';
 
 const topicId = uuid<TopicId>(7);
@@ -45,7 +46,7 @@ class Cluster {
 
   create(partitions: number, replicas: number, seed = 1, name = topic): void {
     const request = { name, partitions, replicas, configs: new Map(), validateOnly: false };
-    this.apply([createTopicRecord(this.image, request, { topicId: name === topic ? topicId : uuid(100 + seed), seed })]);
+    this.apply([createTopicRecord(this.image, request, { topicId: name === topic ? topicId : uuid(100 + seed), ...unlimited(seed) })]);
   }
 
   place(...partitions: number[][]): void {
@@ -54,7 +55,13 @@ class Cluster {
 
   operate(operation: Operation, seed = 1): void {
     const [validateBrokerConfigs, validateTopicConfig] = [() => undefined, () => undefined];
-    const input = { seed, atMs: 0, maxFeatureLevel: () => 8, configuration: { voters: [], outgoing: [], learners: [] } };
+    const input = {
+      seed,
+      reports: new UsageReports(),
+      atMs: 0,
+      maxFeatureLevel: () => 8,
+      configuration: { voters: [], outgoing: [], learners: [] },
+    };
     this.apply(operationRecords(this.image, operation, { ...input, validateBrokerConfigs, validateTopicConfig }));
   }
 
@@ -72,8 +79,7 @@ class Cluster {
 
   /** Treats brokers that are down as permanently gone. */
   evacuate(): void {
-    const leaving = leavingBrokers(this.image, () => true);
-    this.apply(evacuate(this.image, leaving).records);
+    this.apply(repairs(this.image, () => true).records);
   }
 
   /** The intended brokers of each partition of every topic. */
@@ -137,7 +143,7 @@ describe('for any layout of machines and racks', () => {
       cluster.create(partitions, replicas, draws[0]);
       const { replicaId } = cluster.image.topics.get(topicId)!.partitions[0]!.replicas[0]!;
       cluster.apply([{ type: 'recoverPartition', topicId, partition: 0, replicaId, leaderEpoch: 9, endOffset: 0, lastTerm: 0, atMs: 0 }]);
-      cluster.apply(restoreReplicas(cluster.image).records);
+      cluster.apply(repairs(cluster.image).records);
       cluster.expectApart(replicas);
       cluster.fence(...draws.slice(1).map((draw) => (draw % cluster.image.brokers.size) + 1));
       cluster.evacuate();
@@ -147,20 +153,20 @@ describe('for any layout of machines and racks', () => {
 
   test('balancing spreads any placement over the machines as evenly as possible, and a second plan is empty', () => {
     forAll((cluster, { partitions, draws }) => {
-      const brokers = [...cluster.image.brokers.values()].map((broker) => ({ ...broker, takes: true }));
+      const brokers = [...cluster.image.brokers.values()].map((broker) => ({ ...broker, eligible: true }));
       const all = brokers.map(({ brokerId }) => brokerId);
       const planned = Array.from({ length: partitions }, (_, partition) => {
         const from = (partition * draws[0]!) % all.length;
         return { topic, partition, replicas: [...all, ...all].slice(from, from + Math.min(all.length, (draws[1]! % 5) + 1)), bytes: 1 };
       });
-      const targets = new Map(planBalance(brokers, planned).map(({ partition, target }) => [partition, target]));
+      const targets = new Map(planBalance(brokers, planned).moves.map(({ partition, target }) => [partition, target]));
       const after = planned.map((each) => ({ ...each, replicas: [...(targets.get(each.partition) ?? each.replicas)] }));
       for (const { replicas } of after) {
         const held = cluster.machinesOf(replicas);
         const withRoom = cluster.machinesOf(all.filter((brokerId) => !replicas.includes(brokerId)));
         expect(Math.max(...countsOf(held, held)) - Math.min(...countsOf(withRoom, held))).toBeLessThanOrEqual(1);
       }
-      expect(planBalance(brokers, after)).toEqual([]);
+      expect(planBalance(brokers, after).moves).toEqual([]);
     });
   });
 });

@@ -1,4 +1,5 @@
 /** Controllers that share one log. The test elects the leader and advances the clock. */
+import type { BalancerMode } from '../../src/base/balancer-status.ts';
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerId, ClusterId, DirectoryId, TopicId } from '../../src/base/ids.ts';
@@ -31,6 +32,8 @@ export class Node {
     defaultPartitions: 2,
     defaultReplicationFactor: 1,
     replaceAfterMs: 60_000,
+    balancerMode: undefined as BalancerMode | undefined,
+    balancerSettleMs: 30_000,
     leaderCheckIntervalMs: 60_000,
     leaderRebalance: true,
   };

@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerId, TopicId } from '../../src/base/ids.ts';
+import { UsageReports } from '../../src/controller/balancer/usage-reports.ts';
 import { type OperationInput, operationRecords } from '../../src/controller/operations.ts';
 import { MAX_PARTITIONS } from '../../src/controller/policy.ts';
 import { reassignRecords } from '../../src/controller/reassignment.ts';
@@ -16,6 +17,7 @@ import { Quorum, refusalOf, topic, topicId } from './quorum.ts';
 
 const allRead = (level: number | undefined): OperationInput => ({
   seed: 7,
+  reports: new UsageReports(),
   maxFeatureLevel: () => level,
   configuration: { voters: [], outgoing: [], learners: [] },
   validateBrokerConfigs: () => undefined,

@@ -1,10 +1,11 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { ErrorCode } from '../../src/base/errors.ts';
 import type { BrokerId, ReplicaId } from '../../src/base/ids.ts';
-import { recoverPartitionRecords, restoreReplicas } from '../../src/controller/partition-recovery.ts';
-import { REPAIRS_PER_ENTRY } from '../../src/controller/repair.ts';
+import { REPAIRS_AT_A_TIME } from '../../src/controller/balancer/review.ts';
+import { recoverPartitionRecords } from '../../src/controller/partition-recovery.ts';
 import { leaderRecords } from '../../src/controller/topics.ts';
 import type { RecoverPartition } from '../../src/controller/types.ts';
+import { repairs } from './balancer/review.ts';
 import { Quorum, topic, topicId } from './quorum.ts';
 
 let quorum: Quorum;
@@ -80,7 +81,9 @@ describe('the recovery of a partition', () => {
     expect(quorum.partition.failed).toEqual([]);
     quorum.fail(2);
     expect(quorum.partition.failed).toEqual([]);
-    expect(quorum.repair()).toEqual({ records: 0, stuck: 0 });
+    quorum.repair();
+    // The survivor stays. It only gets its former number of replicas back.
+    expect(quorum.partition.target?.replicas[0]).toEqual(quorum.partition.replicas[0]);
     const report = (leader: number, leaderEpoch: number) =>
       leaderRecords(quorum.image, [{ topicId, partition: 0, leader: leader as BrokerId, leaderEpoch }]);
     // The old group may have held elections that the controller never heard of.
@@ -93,13 +96,13 @@ describe('the replicas that a recovery removed', () => {
   it('are restored as brokers become available, up to the former count', () => {
     fence(1, 3, 4, 5);
     recover();
-    expect(restoreReplicas(quorum.image)).toEqual({ records: [], stuck: 1 });
+    expect(repairs(quorum.image)).toEqual({ records: [], stuck: 1 });
     quorum.apply([{ type: 'unfenceBroker', brokerId: 4 as BrokerId }]);
-    quorum.apply(restoreReplicas(quorum.image).records);
+    quorum.apply(repairs(quorum.image).records);
     expect(quorum.partition.target?.replicas.map(({ brokerId }) => brokerId)).toEqual([2, 4]);
     quorum.apply([{ type: 'unfenceBroker', brokerId: 1 as BrokerId }]);
     // Replicas are restored one at a time.
-    expect(restoreReplicas(quorum.image).records).toEqual([]);
+    expect(repairs(quorum.image).records).toEqual([]);
     const arrived = () => {
       const { index } = quorum.partition.configuration;
       const replicas = quorum.partition.target?.replicas ?? [];
@@ -109,35 +112,44 @@ describe('the replicas that a recovery removed', () => {
       ]);
     };
     arrived();
-    quorum.apply(restoreReplicas(quorum.image).records);
+    quorum.apply(repairs(quorum.image).records);
     expect(quorum.partition.target?.replicas.map(({ brokerId }) => brokerId)).toEqual([2, 4, 1]);
     arrived();
-    expect(restoreReplicas(quorum.image)).toEqual({ records: [], stuck: 0 });
+    expect(repairs(quorum.image)).toEqual({ records: [], stuck: 0 });
   });
 
   it('are restored in batches, but not while the survivor is lost or below the feature level', () => {
-    const partitions = Array.from({ length: REPAIRS_PER_ENTRY + 2 }, (_, partition) => partition);
+    const partitions = Array.from({ length: REPAIRS_AT_A_TIME + 2 }, (_, partition) => partition);
     quorum = new Quorum(partitions.map(() => [0, 1, 2]));
     fence(1, 3);
     for (const partition of partitions) recover({ partition, replicaId: (5 + 3 * partition) as ReplicaId });
-    const { records, stuck } = restoreReplicas(quorum.image);
-    expect([records.length, stuck]).toEqual([REPAIRS_PER_ENTRY, 2]);
-    expect(restoreReplicas({ ...quorum.image, featureLevel: 2 })).toEqual({ records: [], stuck: 0 });
+    const { records, stuck } = repairs(quorum.image);
+    expect([records.length, stuck]).toEqual([REPAIRS_AT_A_TIME, 0]);
+    expect(repairs({ ...quorum.image, featureLevel: 2 })).toEqual({ records: [], stuck: 0 });
     quorum.apply(records);
-    expect(restoreReplicas(quorum.image)).toMatchObject({ records: { length: 2 }, stuck: 0 });
+    expect(repairs(quorum.image)).toEqual({ records: [], stuck: 0 });
+    const finished = quorum.image.topics.get(topicId)!.partitions.slice(0, 5);
+    quorum.apply(
+      finished.flatMap(({ partition, target }) => [
+        { type: 'replicasCommitted', topicId, partition, term: 1010, index: 9, replicas: target!.replicas } as const,
+        { type: 'clearTarget', topicId, partition } as const,
+      ]),
+    );
+    expect(repairs(quorum.image)).toMatchObject({ records: { length: 2 }, stuck: 0 });
     quorum.wipe(2);
-    expect(restoreReplicas(quorum.image)).toEqual({ records: [], stuck: 0 });
+    // Only the five partitions that have their other replicas back can replace the survivor's.
+    expect(repairs(quorum.image)).toMatchObject({ records: { length: 5 }, stuck: partitions.length - 5 });
   });
 
   it('are restored if a broker is available, even while many other partitions wait for one', () => {
-    const partitions = Array.from({ length: REPAIRS_PER_ENTRY + 1 }, (_, partition) => partition);
+    const partitions = Array.from({ length: REPAIRS_AT_A_TIME + 1 }, (_, partition) => partition);
     quorum = new Quorum(partitions.map(() => [0, 1, 2]));
     fence(3, 4, 5);
     const survivorOf = (partition: number) => (4 + 3 * partition) as ReplicaId;
-    const last = REPAIRS_PER_ENTRY;
+    const last = REPAIRS_AT_A_TIME;
     for (const partition of partitions) recover({ partition, replicaId: survivorOf(partition), force: true });
     // All partitions but the last have their second replica, and wait for a broker to take the third.
-    quorum.apply(restoreReplicas(quorum.image).records);
+    quorum.apply(repairs(quorum.image).records);
     const { partitions: moving } = quorum.image.topics.get(topicId)!;
     quorum.apply(
       moving
@@ -147,8 +159,9 @@ describe('the replicas that a recovery removed', () => {
           { type: 'clearTarget', topicId, partition } as const,
         ]),
     );
-    const { records, stuck } = restoreReplicas(quorum.image);
+    const { records, stuck } = repairs(quorum.image);
     expect(records).toMatchObject([{ type: 'setTarget', partition: last, replicas: [{ brokerId: 1 }, { brokerId: 2 }] }]);
-    expect(stuck).toBe(last);
+    // The last partition waits for its third replica too.
+    expect(stuck).toBe(last + 1);
   });
 });

@@ -1,11 +1,11 @@
 import type { BrokerId, ReplicaId, TopicId } from '../../src/base/ids.ts';
 import { reassignRecords, reportRecords } from '../../src/controller/reassignment.ts';
-import { replaceLost } from '../../src/controller/repair.ts';
 import type { CommittedConfiguration } from '../../src/controller/types.ts';
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
 import { type MetadataImage, namedReplicas, type PartitionImage, type ReplicaAssignment } from '../../src/metadata/image.ts';
 import type { MetadataRecord } from '../../src/metadata/records.ts';
 import { brokerRecord, formed, topicRecord, uuid } from '../metadata/arbitrary.ts';
+import { repairs } from './balancer/review.ts';
 
 export const topicId = uuid<TopicId>(1);
 export const topic = 'topic-1';
@@ -33,7 +33,7 @@ export class Quorum {
   }
 
   repair() {
-    const { records, stuck } = replaceLost(this.image);
+    const { records, stuck } = repairs(this.image);
     this.apply(records);
     return { records: records.length, stuck };
   }

@@ -1,19 +1,21 @@
 /** All code that places or moves replicas keeps a partition's replicas on different racks, as far as the racks allow. */
+
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { BrokerId, ClusterId, TopicId } from '../../src/base/ids.ts';
-import { evacuate, leavingBrokers } from '../../src/controller/evacuation.ts';
+import { UsageReports } from '../../src/controller/balancer/usage-reports.ts';
 import { preferenceRecords } from '../../src/controller/leader-spread.ts';
 import { operationRecords } from '../../src/controller/operations.ts';
+import { runToEnd } from '../../src/controller/planner/effort.ts';
+import { planBalance, planLeaders } from '../../src/controller/planner/plans.ts';
 import { reassignRecords, wantedReplicas } from '../../src/controller/reassignment.ts';
-import { replaceLost } from '../../src/controller/repair.ts';
-import { planBalance, planLeaders } from '../../src/controller/replica-balance.ts';
 import { createTopicRecord } from '../../src/controller/topics.ts';
 import type { Operation } from '../../src/controller/types.ts';
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
 import type { MetadataImage, PartitionImage } from '../../src/metadata/image.ts';
 import type { MetadataRecord } from '../../src/metadata/records.ts';
 import { brokerRecord, uuid } from '../metadata/arbitrary.ts';
+import { repairs, unlimited } from './balancer/review.ts';
 
 const topicId = uuid<TopicId>(7);
 const name = 'orders';
@@ -36,7 +38,7 @@ function clusterOf(racks: readonly (string | undefined)[]): MetadataImage {
 
 function withTopic(image: MetadataImage, partitions: number, replicas: number, seed: number): MetadataImage {
   return apply(image, [
-    createTopicRecord(image, { name, partitions, replicas, configs: new Map(), validateOnly: false }, { topicId, seed }),
+    createTopicRecord(image, { name, partitions, replicas, configs: new Map(), validateOnly: false }, { topicId, ...unlimited(seed) }),
   ]);
 }
 
@@ -45,6 +47,7 @@ const operate = (image: MetadataImage, operation: Operation, seed: number) =>
     image,
     operationRecords(image, operation, {
       seed,
+      reports: new UsageReports(),
       atMs: 0,
       maxFeatureLevel: () => 3,
       configuration: { voters: [], outgoing: [], learners: [] },
@@ -120,13 +123,7 @@ test('evacuating brokers uses as many racks as possible', () => {
           old,
           leaving.map((brokerId) => ({ type: 'brokerState', brokerId, state: 'decommissioning' })),
         );
-        const image = apply(
-          asked,
-          evacuate(
-            asked,
-            leavingBrokers(asked, () => false),
-          ).records,
-        );
+        const image = apply(asked, repairs(asked).records);
         partitionsOf(image).forEach((partition, at) => {
           const held = brokersOf(partitionsOf(old)[at]!);
           const kept = held.filter((brokerId) => !leaving.includes(brokerId));
@@ -159,12 +156,12 @@ test('balancing uses as many racks as possible, and leader changes and disk repl
             const bytes = draws[partition.partition % draws.length]!;
             return { topic: name, partition: partition.partition, replicas: brokersOf(partition), bytes };
           });
-          const brokers = all.map((brokerId) => ({ brokerId, rack: image.brokers.get(brokerId)?.rack, takes: true }));
-          const targets = new Map(planBalance(brokers, placed).map(({ partition, target }) => [partition, target]));
+          const brokers = all.map((brokerId) => ({ brokerId, rack: image.brokers.get(brokerId)?.rack, eligible: true }));
+          const targets = new Map(planBalance(brokers, placed).moves.map(({ partition, target }) => [partition, target]));
           for (const { partition, replicas: before } of placed) {
             expect(rackSet(image, targets.get(partition) ?? before).size).toBe(most(image, [], all, count));
           }
-          for (const { replicas: before, target } of planLeaders(brokers, placed, 1000))
+          for (const { replicas: before, target } of runToEnd(planLeaders(brokers, placed, 1000)))
             expect([...target].sort()).toEqual([...before].sort());
         });
       },
@@ -176,7 +173,7 @@ test('balancing uses as many racks as possible, and leader changes and disk repl
   const turned = preferenceRecords(image, [{ topic: name, partition: 0, replicas: order, target: [...order].reverse(), bytes: 0 }]);
   expect(brokersOf(partitionsOf(apply(image, turned))[0]!)).toEqual([...order].reverse());
   const wiped = apply(image, [{ ...brokerRecord(2, 2, 'b'), directoryId: uuid(99) } as MetadataRecord]);
-  for (const partition of partitionsOf(apply(wiped, replaceLost(wiped).records))) {
+  for (const partition of partitionsOf(apply(wiped, repairs(wiped).records))) {
     expect(rackSet(wiped, brokersOf(partition)).size).toBe(3);
   }
 });

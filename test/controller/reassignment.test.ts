@@ -1,10 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import type { BrokerId, ReplicaId, TopicId } from '../../src/base/ids.ts';
+import { MAX_REBUILDS } from '../../src/controller/planner/restore.ts';
 import { MAX_REASSIGNMENTS, reassignRecords, reportRecords } from '../../src/controller/reassignment.ts';
-import { REPAIRS_PER_ENTRY, replaceLost } from '../../src/controller/repair.ts';
 import type { CommittedConfiguration } from '../../src/controller/types.ts';
 import { namedReplicas } from '../../src/metadata/image.ts';
 import { brokerRecord, uuid } from '../metadata/arbitrary.ts';
+import { repairs } from './balancer/review.ts';
 import { Quorum, refusalOf, topic, topicId } from './quorum.ts';
 
 describe('a reassignment', () => {
@@ -313,17 +314,17 @@ describe('a lost replica', () => {
   });
 
   test('is replaced in any number of partitions, one batch per entry', () => {
-    const quorum = new Quorum(Array.from({ length: REPAIRS_PER_ENTRY + 3 }, () => [0, 1, 2]));
+    const quorum = new Quorum(Array.from({ length: MAX_REBUILDS + 3 }, () => [0, 1, 2]));
     quorum.wipe(2);
-    expect([quorum.repair(), quorum.repair(), quorum.repair()].map(({ records }) => records)).toEqual([REPAIRS_PER_ENTRY, 3, 0]);
+    expect([quorum.repair(), quorum.repair(), quorum.repair()].map(({ records }) => records)).toEqual([MAX_REBUILDS, 3, 0]);
     const ids = quorum.image.topics.get(topicId)!.partitions.map(({ target }) => target!.replicas[1]!.replicaId);
-    expect(new Set(ids).size).toBe(REPAIRS_PER_ENTRY + 3);
+    expect(new Set(ids).size).toBe(MAX_REBUILDS + 3);
   });
 
   test('is not replaced below the feature level, or on a broker that must give up its replicas', () => {
     const quorum = new Quorum();
     quorum.wipe(2);
-    expect(replaceLost({ ...quorum.image, featureLevel: 1 })).toEqual({ records: [], stuck: 0 });
+    expect(repairs({ ...quorum.image, featureLevel: 1 })).toEqual({ records: [], stuck: 0 });
     for (const record of [
       { type: 'brokerState', brokerId: 2 as BrokerId, state: 'decommissioning' },
       { type: 'processRoles', brokerId: 2 as BrokerId, roles: { broker: false, controller: true } },
@@ -331,7 +332,8 @@ describe('a lost replica', () => {
       const leaving = new Quorum();
       leaving.wipe(2);
       leaving.apply([record]);
-      expect(leaving.repair()).toEqual({ records: 0, stuck: 0 });
+      leaving.repair();
+      expect(leaving.target?.map(([, brokerId]) => brokerId)).toEqual([1, 4, 3]);
       leaving.wipe(3);
       expect(leaving.repair()).toEqual({ records: 0, stuck: 1 });
     }

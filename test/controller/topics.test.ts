@@ -1,4 +1,5 @@
 /** Tests which topics are valid, and how topic operations change an image. */
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { BrokerId, TopicId } from '../../src/base/ids.ts';
@@ -13,6 +14,7 @@ import {
 } from '../../src/controller/policy.ts';
 import { alterConfigs, createTopicRecord, findTopic, growTopicRecords, leaderRecords, withLoads } from '../../src/controller/topics.ts';
 import { uuid } from '../metadata/arbitrary.ts';
+import { unlimited } from './balancer/review.ts';
 import { Quorum, refusalOf, topic, topicId } from './quorum.ts';
 
 describe('the name of a topic', () => {
@@ -66,7 +68,7 @@ describe('the size of a topic', () => {
 
   test('can only grow, and only the missing partitions are added', () => {
     const quorum = new Quorum([[0], [1]]);
-    const grow = (partitions: number) => growTopicRecords(quorum.image, { topic, partitions }, 1);
+    const grow = (partitions: number) => growTopicRecords(quorum.image, { topic, partitions }, unlimited(1));
     expect(grow(2)).toEqual([]);
     expect(grow(5)).toMatchObject([{ type: 'addPartitions', partitions: { length: 3 } }]);
     expect(refusalOf(() => grow(1))).toBe(
@@ -85,7 +87,7 @@ test('a topic is placed on the least loaded broker that accepts replicas, and it
     { type: 'brokerState', brokerId: 5 as BrokerId, state: 'draining' },
   ]);
   const request = { name: 'new', partitions: 1, replicas: 1, configs: new Map([['a', '1']]), validateOnly: false };
-  const draw = { topicId: uuid<TopicId>(9), seed: 3 };
+  const draw = { topicId: uuid<TopicId>(9), ...unlimited(3) };
   quorum.apply([createTopicRecord(quorum.image, request, draw)]);
   const created = quorum.image.topics.get(draw.topicId)!;
   expect([created.name, created.configs, created.partitions[0]!.replicas[0]!.brokerId]).toEqual(['new', request.configs, 3]);
@@ -99,7 +101,9 @@ test('broker loads count replicas and preferred leaders at their target location
   ]);
   quorum.move(4, 1);
   const brokers = [...quorum.image.brokers.values()].filter(({ brokerId }) => brokerId !== 3);
-  expect(withLoads(quorum.image, brokers).map(({ brokerId, rack, replicas, leaders }) => [brokerId, rack, replicas, leaders])).toEqual([
+  expect(
+    withLoads(quorum.image, brokers, () => ({})).map(({ brokerId, rack, replicas, leaders }) => [brokerId, rack, replicas, leaders]),
+  ).toEqual([
     [1, undefined, 2, 1],
     [2, 'rack-b', 0, 0],
     [4, undefined, 1, 1],

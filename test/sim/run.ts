@@ -3,6 +3,7 @@
  * faults. In the liveness phase, a healed majority must commit within a time limit while the rest stays broken. Then all faults are healed,
  * everything acknowledged is read back, and all logs are compared.
  */
+
 import type { Logger } from '../../src/base/environment.ts';
 import type { MetadataImage } from '../../src/metadata/image.ts';
 import type { MakeCore } from '../../src/raft/types.ts';
@@ -12,6 +13,7 @@ import { check } from '../jepsen-lite/checker.ts';
 import { TraceChecker } from '../spec/cluster.ts';
 import { recorded } from '../spec/recorder.ts';
 import type { TraceEvent } from '../spec/trace.ts';
+import { BalancerWatch, checkSpread } from './balancing/rest.ts';
 import { allInService, allIntact, checkRemoved, compareLogs, converged, describe, drainedLeadNothing } from './convergence.ts';
 import { undrainAll } from './faults/membership.ts';
 import { Invariants, Violation } from './invariants.ts';
@@ -77,6 +79,10 @@ const FORM_MS = 60_000;
 const MAJORITY_MS = 30_000;
 /** The time limit for remaining work after all faults are healed. It is below the longest delivery timeout, which must not be needed. */
 const HEALED_MS = 60_000;
+/** The time limit for the balancer's moves after all faults are healed. It includes the time for which it waits for brokers to settle. */
+const BALANCED_MS = 180_000;
+/** How long the balancer must stay at rest. It is longer than the interval of the brokers' usage reports. */
+const RESTING_MS = 13_000;
 /** The time limit for reading every replica page by page, on disks that take 10 ms or more per page. */
 const COMPARED_MS = 600_000;
 
@@ -122,13 +128,15 @@ class Simulation {
       settings,
       clientListener: world.clientListener,
       makeCore,
+      ...(world.machines && { racks: world.machines.map(({ rack }) => rack) }),
       elsewhere: Array.from({ length: brokers }, (_, i) => `elsewhere-${i + 1}:9000`),
       ...(options.log && { log: options.log }),
     });
     this.cluster = cluster;
     cluster.network.shape = world.network;
     const ofDisks = cluster.random.fork();
-    for (const { disk } of cluster.machines) {
+    for (const { id, disk } of cluster.machines) {
+      if (world.machines !== undefined) disk.sizeBytes = world.machines[id - 1]!.diskBytes;
       disk.reorders = world.disk.disorderly;
       if (world.disk.latencyMs > 0) disk.latencyMs = () => ofDisks.between(0, world.disk.latencyMs);
     }
@@ -162,6 +170,7 @@ class Simulation {
       await this.#form();
       await this.#safety();
       await this.#liveness();
+      await this.#balance();
       await this.#catchUp();
       await this.#readEverything();
       this.#enter('balancing the books');
@@ -237,6 +246,21 @@ class Simulation {
     this.#enter('using what was created');
     await this.#settle(this.#workload.useCreated(), HEALED_MS);
     if (effects.has('service')) await this.#returnToService();
+  }
+
+  /** Waits until the balancer has nothing left to do, and checks that it then stays at rest. With three brokers, nothing could move. */
+  async #balance(): Promise<void> {
+    const { cluster } = this;
+    if (this.#world.brokers < 4) return;
+    this.#enter('the balancer comes to rest');
+    const watch = new BalancerWatch(cluster);
+    const end = cluster.time.nowMs + BALANCED_MS;
+    while (watch.restingMs() < RESTING_MS) {
+      if (cluster.time.nowMs >= end) throw new Violation(`the balancer does not come to rest: ${JSON.stringify(watch.report)}`);
+      await cluster.time.run(10 * CHECK_EVERY_MS);
+      this.#check();
+    }
+    checkSpread(cluster);
   }
 
   async #catchUp(): Promise<void> {

@@ -5,6 +5,7 @@ import { SeededRandom } from '../../src/testing/world/random.ts';
 import type { Fault } from './faults/fault.ts';
 import { COMMON_FAULTS } from './faults/faults.ts';
 import { pauseTwice } from './faults/freezes.ts';
+import { rackOutage } from './faults/racks.ts';
 import { stepFaults } from './faults/steps.ts';
 import { storeFaults } from './faults/store.ts';
 import { drawPermanentFaults, type PermanentFaults } from './permanent-faults.ts';
@@ -43,6 +44,8 @@ export interface World {
   /** Whether brokers and clients log in and ACLs apply. See security.ts. */
   readonly secure: boolean;
   readonly settings: Readonly<Record<string, string | number>>;
+  /** The rack and the disk size of each broker. Undefined if each has its own rack and an unlimited disk. */
+  readonly machines: readonly { readonly rack: string; readonly diskBytes: number }[] | undefined;
   readonly network: NetworkShape;
   readonly disk: DiskShape;
   readonly faultProfile: FaultProfile;
@@ -124,6 +127,7 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
       ...(transactions !== undefined && transactionSettings(workload)),
       ...(secure && drawSecurity(ofSecurity, clientListener)),
     },
+    machines: undefined,
     network: swarm ? drawNetwork(ofNetwork) : { minDelayMs: 0.05, maxDelayMs: 0.5, loss: 0 },
     disk: { latencyMs, disorderly: ofDisk.chance(0.5) },
     faultProfile: aims ? withAsMany(profile, stepFaults, ofTransactions) : profile,
@@ -141,9 +145,35 @@ export function drawWorld(seed: number, overrides: Overrides = {}): World {
       transactions: ofTransactions.uint32(),
     },
   };
-  return withTiers(world, random.fork(), overrides);
+  const tiered = withTiers(world, random.fork(), overrides);
+  return withRacks(tiered, random.fork(), overrides);
 }
 type Part = SeededRandom;
+
+/**
+ * In most worlds with a spare broker, brokers share racks, their disks differ in size, and the balancer acts between the faults. The disks
+ * are large enough for the load. balancing/ has worlds whose disks are not.
+ */
+function withRacks(world: World, random: SeededRandom, { swarm = true, faults }: Overrides): World {
+  if (!swarm || world.brokers < 4 || !random.chance(0.7)) return world;
+  const racks = random.pick([2, 3, 3]);
+  const machines = Array.from({ length: world.brokers }, (_, at) => ({
+    rack: `rack-${at < racks ? at : random.below(racks)}`,
+    diskBytes: random.pick([1, 1, 2, 4]) * 2 ** 30,
+  }));
+  const { faultProfile } = world;
+  const outages = Array<string>(faults === undefined ? Math.ceil(faultProfile.faults.length / 5) : 0).fill(rackOutage.name);
+  const balancer = {
+    'flotilla.balancer.settle.ms': random.pick([0, 1_000, 5_000]),
+    'flotilla.balancer.bytes.per.second': random.pick(['1MiB', '16MiB']),
+  };
+  return {
+    ...world,
+    machines,
+    settings: { ...world.settings, ...balancer },
+    faultProfile: { ...faultProfile, faults: [...faultProfile.faults, ...outages] },
+  };
+}
 
 /** Local segments leave the disks whole, so they are small. */
 const TIERED_SEGMENT_BYTES = 4_000;

@@ -87,6 +87,7 @@ function addParts({ assemblyContext, hosted, membership, upkeep, security, schem
   parts.add('reassignments', membership.reassignments);
   parts.add('lag reports', membership.lagReports);
   parts.add('registration', membership.registration);
+  parts.add('usage reports', membership.usageReporter);
   parts.add('leaderships', membership.leaderships);
   parts.add('drain', membership.drain);
   parts.add('channels for HTTP callers', callerChannels);

@@ -1,4 +1,5 @@
 /** Assembles the parts for cluster membership: registration, reassignments, internal topics, draining and shutdown. */
+
 import { onOneMachine } from '../../base/failure-domains.ts';
 import { type BrokerId, decodeGroupKey, type GroupKey } from '../../base/ids.ts';
 import { leaderRacksOf, rackRank } from '../../base/leader-racks.ts';
@@ -9,6 +10,7 @@ import { LagReports } from '../membership/lag-reports.ts';
 import { type LeaderTransferOptions, transferAllLeaderships } from '../membership/leader-transfer.ts';
 import { Reassignments } from '../membership/reassignments.ts';
 import { Registration } from '../membership/registration.ts';
+import { UsageReporter } from '../membership/usage-reporter.ts';
 import { topicOfTransactions } from '../transactions/coordinators.ts';
 import type { AssemblyContext } from './context.ts';
 import type { HostedPartitions } from './partitions.ts';
@@ -20,6 +22,7 @@ const LEADER_TRANSFER_SHARE = 0.5;
 
 export interface Membership {
   readonly registration: Registration;
+  readonly usageReporter: UsageReporter;
   readonly reassignments: Reassignments;
   readonly lagReports: LagReports;
   readonly offsetsTopic: OffsetsTopic;
@@ -31,13 +34,22 @@ export interface Membership {
 
 export function assembleMembership(
   assemblyContext: AssemblyContext,
-  { broker, coordinators, transactionCoordinators, schedules, mirrors }: HostedPartitions,
+  { broker, coordinators, transactionCoordinators, schedules, mirrors, diskMonitor }: HostedPartitions,
   { controller }: Quorum,
 ): Membership {
   const { options, storage, metadata, dynamic, moduleListeners } = assemblyContext;
   const { config, environment, log } = options;
   const { partitions, assignedReplicas } = broker;
   const registration = register(assemblyContext, broker, controller);
+  const usageReporter = new UsageReporter({
+    partitions,
+    disk: diskMonitor,
+    metadata,
+    environment,
+    backlog: () => assignedReplicas.backlog,
+    deleteDelayMs: () => dynamic.now.deleteDelayMs,
+    report: (usage) => registration.reportUsage(usage),
+  });
   const reassignments = new Reassignments({
     brokerId: config.nodeId,
     incarnation: storage.incarnation,
@@ -85,6 +97,7 @@ export function assembleMembership(
   };
   return {
     registration,
+    usageReporter,
     reassignments,
     lagReports,
     offsetsTopic,
@@ -131,6 +144,9 @@ function register(
     metadata,
     environment,
     log,
+    get maxReplicas() {
+      return dynamic.now.maxReplicas;
+    },
     get heartbeatIntervalMs() {
       return dynamic.now.heartbeatIntervalMs;
     },

@@ -122,6 +122,12 @@ function controllerSettings(broker: ClusterContext['broker']) {
     get replaceAfterMs() {
       return broker.config.replaceAfterMs;
     },
+    get balancerMode() {
+      return broker.config.balancer.mode;
+    },
+    get balancerSettleMs() {
+      return broker.config.balancer.settleMs;
+    },
     get leaderRebalance() {
       return broker.config.leaderRebalance;
     },

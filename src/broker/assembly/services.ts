@@ -67,6 +67,7 @@ export function serveHealth({ assemblyContext, hosted, quorum, upkeep }: BrokerC
       scrubber,
       controllerId,
       readiness,
+      balancer: () => quorum.quorum.controller?.balancerReport(),
       certificates,
       exposedListeners,
     }),

@@ -9,6 +9,7 @@ import { type BrokerId, type ClusterId, isUuid } from '../../base/ids.ts';
 import type { ProcessRoles } from '../../metadata/image.ts';
 import { mapCapacity } from '../../record/offset-map.ts';
 import type { LogSettings } from '../../storage/types.ts';
+import { type BalancerConfig, balancerConfig } from './balancer.ts';
 import { type ClientMetricsConfig, clientMetricsConfig } from './client-metrics.ts';
 import { type ConnectionConfig, connectionConfig } from './connections.ts';
 import { type GroupConfig, groupConfig } from './groups.ts';
@@ -156,6 +157,7 @@ export interface BrokerConfig {
   /** How long deleted data stays in quarantine. */
   readonly deleteDelayMs: number;
   readonly diskStallTimeoutMs: number;
+  readonly balancer: BalancerConfig;
   readonly catchUpBytesPerSecond: number;
   readonly snapshotBytesPerSecond: number;
   /** The combined limit for catch-up and snapshots. */
@@ -380,6 +382,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[], budgetS
       machine: machineOf(text('broker.machine')),
       processes: processesOf(text('broker.processes')),
       budgetScale,
+      balancer: balancerConfig(values),
       maxReplicas: number('flotilla.broker.replicas.max'),
       numPartitions: number('num.partitions'),
       defaultReplicationFactor: number('default.replication.factor'),

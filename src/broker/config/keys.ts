@@ -4,6 +4,7 @@
  * file, because the broker needs them before it has the metadata.
  */
 
+import { balancerKeys } from './balancer.ts';
 import { clientMetricsKeys } from './client-metrics.ts';
 import { connectionKeys } from './connections.ts';
 import { groupKeys } from './groups.ts';
@@ -551,6 +552,7 @@ export const brokerKeys = [
     dynamic: true,
     doc: 'How long one sync of the write-ahead log may take before the broker exits. After 2 seconds, leadership already moves to brokers with responsive disks.',
   },
+  ...balancerKeys,
   ...memoryKeys,
   ...storageKeys,
   ...remoteKeys,

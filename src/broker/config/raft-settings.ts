@@ -43,6 +43,9 @@ export function raftSettings(dynamic: DynamicConfig): RaftHostSettings {
     get catchUpBytesPerSecond() {
       return dynamic.now.catchUpBytesPerSecond;
     },
+    get pacedBytesPerSecond() {
+      return dynamic.now.balancer.bytesPerSecond;
+    },
     get snapshotBytesPerSecond() {
       return dynamic.now.snapshotBytesPerSecond;
     },

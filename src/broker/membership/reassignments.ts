@@ -5,9 +5,11 @@
  *
  * Also reports this broker's failed replicas.
  */
+
 import type { Environment, Logger, Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { type BrokerId, formatGroupKey, type TopicId } from '../../base/ids.ts';
+import { isBackgroundMove } from '../../base/move-reasons.ts';
 import type { CommittedConfiguration, Controller, FailedReplica, ReplicaReport } from '../../controller/types.ts';
 import type { MetadataDelta, MetadataView, PartitionImage } from '../../metadata/image.ts';
 import { type Members, nextMembers } from '../../raft/core/membership.ts';
@@ -99,6 +101,7 @@ export class Reassignments {
       const replica = this.#options.partitions.get(topicId, partition)?.replica;
       if (image === undefined || replica === undefined || !this.#leads(replica, image)) continue;
       inProgress = true;
+      replica.pacesLearners = isBackgroundMove(image.target?.reason);
       const report = this.#step(topicId, image, replica);
       if (report !== undefined && committed.length < MAX_REPORTED_PARTITIONS) committed.push(report);
     }

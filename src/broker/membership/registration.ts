@@ -7,7 +7,7 @@
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
-import type { BrokerHeartbeat, Controller, RegisterBroker } from '../../controller/types.ts';
+import type { BrokerHeartbeat, Controller, RegisterBroker, UsageReport } from '../../controller/types.ts';
 import { FEATURE_LEVEL, MACHINES_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import type { Partition } from '../partition/partition.ts';
@@ -51,7 +51,8 @@ export interface RegistrationOptions {
   readonly metadata: MetadataView;
   readonly environment: Environment;
   readonly log: Logger;
-  /** Both values are read at each use. */
+  /** These three values are read at each use. */
+  readonly maxReplicas: number;
   readonly heartbeatIntervalMs: number;
   readonly requestTimeoutMs: number;
   /** Called when this process can never register. There are no further attempts. */
@@ -73,6 +74,8 @@ export class Registration {
   /** True if something has changed since the last heartbeat was built. */
   #changed = false;
   #loadDueMs = 0;
+  /** The newest usage report, until the controller has acknowledged it. */
+  #usage: UsageReport | undefined;
   #wake: AbortController | undefined;
   #loop: Promise<void> | undefined;
 
@@ -92,6 +95,11 @@ export class Registration {
   leadershipChanged(partition: Partition): void {
     this.#unreported.add(partition);
     this.#reportSoon();
+  }
+
+  /** Sends the report with the next heartbeat. It replaces an earlier one that has not been sent. */
+  reportUsage(usage: UsageReport): void {
+    this.#usage = usage;
   }
 
   #reportSoon(): void {
@@ -184,6 +192,7 @@ export class Registration {
       controller.heartbeat(heartbeat, signal),
     );
     if (heartbeat.load !== undefined) this.#loadDueMs = environment.monotonicMs() + LOAD_INTERVAL_MS;
+    if (heartbeat.usage === this.#usage) this.#usage = undefined;
     for (const [partition, epoch] of reported) if (partition.leaderEpoch === epoch) this.#unreported.delete(partition);
     if (reported.length === MAX_REPORTED_LEADERS) this.#changed = true;
   }
@@ -225,6 +234,8 @@ export class Registration {
       metadataIndex: metadata.image.index,
       maxFeatureLevel: FEATURE_LEVEL,
       load: environment.monotonicMs() >= this.#loadDueMs ? leaderLoad(partitions.all()) : undefined,
+      maxReplicas: this.#options.maxReplicas,
+      usage: this.#usage,
     };
     return { heartbeat, reported };
   }

@@ -191,11 +191,12 @@ class AdminService {
     const response = create(ReassignPartitionsResponseSchema);
     const { validateOnly, forwarded } = request;
     const changes = () =>
-      request.partitions.map(({ topic, topicId, partition, brokers, cancel }) => ({
+      request.partitions.map(({ topic, topicId, partition, brokers, cancel, unpinned }) => ({
         topic,
         topicId: optionalTopicIdFromBytes(topicId),
         partition,
         brokers: cancel ? undefined : (brokers as BrokerId[]),
+        pin: !unpinned,
       }));
     return this.#respond(response, call, {
       work: () => reassignPartitions(this.#context, callOf(call, request, forwarded), changes(), { validateOnly }),
@@ -224,9 +225,10 @@ class AdminService {
     const { broker } = this.#context;
     try {
       const ongoing = listReassignments(broker, callerOf(call), topics.length === 0 ? undefined : topics);
-      const partitions = ongoing.map(({ topicId, replicas, target, ...partition }) =>
+      const partitions = ongoing.map(({ topicId, replicas, target, reason = '', ...partition }) =>
         create(OngoingReassignmentSchema, {
           ...partition,
+          reason,
           topicId: topicIdToBytes(topicId),
           replicas: [...replicas],
           target: [...target],

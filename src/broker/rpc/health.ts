@@ -4,6 +4,7 @@
  */
 
 import { create } from '@bufbuild/protobuf';
+import type { BalancerReport } from '../../base/balancer-status.ts';
 import { formatGroupName, METADATA_NAME } from '../../base/group-name.ts';
 import { METADATA_TOPIC_ID, type TopicId, topicIdToBytes } from '../../base/ids.ts';
 import { RELEASE } from '../../base/release.ts';
@@ -45,6 +46,7 @@ import type { HotKeys } from '../partition/hot-keys.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import type { DiskMonitor } from '../upkeep/disk-monitor.ts';
 import type { Scrubber } from '../upkeep/scrubber.ts';
+import { balancerToWire } from './balancer.ts';
 import { topicLoadToWire } from './load.ts';
 import { callerOf, errorForClient } from './wire.ts';
 
@@ -62,6 +64,8 @@ export interface HealthOptions {
   /** Returns 0 if the controller is unknown. */
   readonly controllerId: () => number;
   readonly readiness: () => Readiness;
+  /** Returns the balancer's report if this broker is the active controller. */
+  readonly balancer: () => BalancerReport | undefined;
   readonly exposedListeners?: readonly string[] | undefined;
   /** Returns the certificates in use. Not set if there is no TLS. */
   readonly certificates?: (() => readonly CertificateInUse[]) | undefined;
@@ -75,6 +79,8 @@ export function healthHandler(options: HealthOptions): [string, UnaryHandler] {
       context.authorizer.require(caller, 'describe-health');
       const response = ownHealth(options);
       response.flaws = flawsOf(context, caller).map((flaw) => create(FlawSchema, flaw));
+      const balancer = options.balancer();
+      response.balancer = balancer && balancerToWire(balancer, (topic) => context.authorizer.allows(caller, 'describe-topic', topic));
       if (includeReplicas) addReplicas(response, caller, options);
       return response;
     } catch (error) {

@@ -14,13 +14,14 @@ export function topicToWire({ name, topicId, partitions, configs }: TopicImage):
     $typeName: 'flotilla.v1.TopicMetadata',
     name,
     topicId: topicIdToBytes(topicId),
-    partitions: partitions.map(({ partition, leader = 0, leaderEpoch, replicas, recoveries }) => ({
+    partitions: partitions.map(({ partition, leader = 0, leaderEpoch, replicas, recoveries, pinned }) => ({
       $typeName: 'flotilla.v1.PartitionMetadata',
       partition,
       leader,
       leaderEpoch,
       replicas: replicas.map(({ brokerId }) => brokerId),
       recoveries: recoveriesToWire(recoveries),
+      pinned,
     })),
     configs: configEntries(configs),
   };

@@ -56,6 +56,13 @@ export class DiskMonitor {
     return this.#space && { ...this.#space, watermarkBytes: this.#watermark(this.#space) };
   }
 
+  /** Reads the space now, without changing the level. Returns undefined if that fails. The periodic check logs such failures. */
+  async measure(): Promise<(DiskSpace & { readonly watermarkBytes: number }) | undefined> {
+    const { disk, directory } = this.#options;
+    const space = await disk.freeSpace(directory).catch(() => undefined);
+    return space && { ...space, watermarkBytes: this.#watermark(space) };
+  }
+
   /** Runs the first check immediately. */
   start(): void {
     this.#task.runNow();

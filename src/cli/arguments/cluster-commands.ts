@@ -102,7 +102,7 @@ export function defineBalance(program: Command, choose: Choose): void {
   program.commands
     .find((command) => command.name() === 'cluster')
     ?.command('balance')
-    .description('Spreads replicas and leaders evenly over the brokers, by count and by bytes. Shows the plan first')
+    .description('Spreads replicas and leaders evenly over the brokers now, and moves pinned partitions if it must. Shows the plan first')
     .option('--dry-run', 'Shows the plan and changes nothing')
     .option('--brokers <id,…>', 'Balances only among these brokers', value.brokerIds)
     .option('--at-a-time <n>', 'Number of partitions to move at the same time', value.integer(1, 1000), 10)
@@ -115,4 +115,17 @@ export function defineBalance(program: Command, choose: Choose): void {
       ),
     )
     .action((options) => choose(async (session) => (await import('../commands/balance.ts')).balanceCluster(session, options)));
+}
+
+export function defineBalancer(program: Command, choose: Choose): void {
+  program
+    .command('balancer')
+    .description('Shows the balancer, which repairs the cluster and evens out its brokers by itself')
+    .command('status')
+    .description('Shows what is moving and why, what cannot be repaired, and how full the brokers are')
+    .addHelpText(
+      'after',
+      examples('flotilla balancer status', 'flotilla config set cluster flotilla.balancer.mode=repair   # full, repair or off'),
+    )
+    .action(() => choose(async (session) => (await import('../commands/balancer.ts')).showBalancer(session)));
 }

@@ -23,6 +23,8 @@ export interface Move {
   readonly partition: number;
   /** Broker ids, the preferred leader first. */
   readonly target: readonly number[];
+  /** See PartitionReassignment. Default: true. */
+  readonly pin?: boolean;
 }
 
 export interface Moved {

@@ -1,10 +1,12 @@
 /** `flotilla cluster balance`: shows a plan, then spreads replicas and leaders evenly over the brokers. */
 
-import { balanceInput, brokerLoads } from '../../admin/balance.ts';
+import { balanceInput, brokerLoads, keepsPin } from '../../admin/balance.ts';
 import { type Layout, readLayout } from '../../admin/layout.ts';
 import { preferredTransfers, transferAll } from '../../admin/preferred-leaders.ts';
+import { describeBlockedMoves } from '../../base/blocked-moves.ts';
 import { MIN_LOAD } from '../../controller/leader-spread.ts';
-import { type BalanceMove, planBalance } from '../../controller/replica-balance.ts';
+import { planBalance } from '../../controller/planner/plans.ts';
+import type { PlannedMove } from '../../controller/planner/types.ts';
 import { machineColumn } from '../cluster/brokers.ts';
 import { executeMoves, type Move, nameOf } from '../cluster/moves.ts';
 import { Failure } from '../failures.ts';
@@ -24,8 +26,11 @@ export async function balanceCluster(session: Session, { dryRun = false, brokers
   await using client = await session.connect();
   const { admin } = client;
   const layout = await readLayout(admin, undefined, session.call);
-  const moves = planBalance(...balanceInput(layout, only, MIN_LOAD));
-  await printPlan(session, layout, moves);
+  const { moves, blocked } = planBalance(...balanceInput(layout, only, MIN_LOAD));
+  await printPlan(session, layout, moves, blocked.length > 0);
+  const unpinned = moves.filter((move) => move.pinned && !keepsPin(move));
+  if (unpinned.length > 0) session.note(`The plan moves and unpins ${count(unpinned.length, 'partition')} that an operator placed.`);
+  for (const { message, remedy } of blocked.map(describeBlockedMoves)) session.note(`${message} ${remedy}`);
   if (dryRun || moves.length === 0) return;
   const { done, failed } = await executeMoves(session, admin, movesOf(layout, moves), atATime);
   const transfers = await preferredTransfers(admin, undefined, session.call);
@@ -44,15 +49,18 @@ export async function balanceCluster(session: Session, { dryRun = false, brokers
 }
 
 /** Orders the moves that copy no data first. They finish immediately and relieve the brokers that lead the most partitions. */
-function movesOf({ partitions }: Layout, moves: readonly BalanceMove[]): Move[] {
+function movesOf({ partitions }: Layout, moves: readonly PlannedMove[]): Move[] {
   const ids = new Map(partitions.map((each) => [nameOf(each), each.topicId]));
-  const copies = ({ replicas, target }: BalanceMove): number => target.filter((id) => !replicas.includes(id)).length;
+  const copies = ({ replicas, target }: PlannedMove): number => target.filter((id) => !replicas.includes(id)).length;
   return [...moves]
     .sort((a, b) => copies(a) - copies(b))
-    .map((move) => ({ topic: move.topic, topicId: ids.get(nameOf(move)) ?? '', partition: move.partition, target: move.target }));
+    .map((move) => {
+      const { topic, partition, target } = move;
+      return { topic, topicId: ids.get(nameOf(move)) ?? '', partition, target, pin: keepsPin(move) };
+    });
 }
 
-async function printPlan(session: Session, layout: Layout, moves: readonly BalanceMove[]): Promise<void> {
+async function printPlan(session: Session, layout: Layout, moves: readonly PlannedMove[], isBlocked: boolean): Promise<void> {
   const rows = brokerLoads(layout, moves);
   if (session.json) {
     const shownMoves = moves.map(({ topic, partition, replicas: from, target: to, bytes }) => ({ topic, partition, from, to, bytes }));
@@ -69,5 +77,6 @@ async function printPlan(session: Session, layout: Layout, moves: readonly Balan
     change(byteSize(before.bytes), byteSize(after.bytes)),
   ]);
   await session.out.line(table(['BROKER', 'RACK', ...machines.heading, 'REPLICAS', 'LEADS BY PREFERENCE', 'SIZE'], cells, session.colour));
-  await session.out.line(moves.length === 0 ? '\nbalanced: nothing to move' : `\n${movesText(moves, session.colour)}`);
+  const withoutMoves = isBlocked ? 'blocked: nothing can move' : 'balanced: nothing to move';
+  await session.out.line(`\n${moves.length === 0 ? withoutMoves : movesText(moves, session.colour)}`);
 }

@@ -1,13 +1,14 @@
-/** `flotilla reassign plan | apply FILE | status | cancel | throttle`. */
+/** `flotilla reassign plan | apply FILE | status | cancel | unpin | throttle`. */
 
 import { evacuationInput } from '../../admin/balance.ts';
 import { readLayout } from '../../admin/layout.ts';
 import { movesAway, reassignmentProgress } from '../../admin/reassignment-progress.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { parseGroupName } from '../../base/group-name.ts';
+import { describeMove } from '../../base/move-reasons.ts';
 import type { OngoingReassignment } from '../../client/index.ts';
+import { planEvacuation } from '../../controller/planner/plans.ts';
 import { MAX_REASSIGNMENTS } from '../../controller/reassignment.ts';
-import { planBalance } from '../../controller/replica-balance.ts';
 import { executeMoves, type Move, nameOf, reassign } from '../cluster/moves.ts';
 import { warnOfTwoReplicas } from '../cluster/replica-warnings.ts';
 import { Failure, UsageError } from '../failures.ts';
@@ -29,7 +30,7 @@ export interface PlanOptions {
 export async function planMoves(session: Session, { topics, brokers }: PlanOptions): Promise<void> {
   await using client = await session.connect();
   const layout = await readLayout(client.admin, topics, session.call);
-  const moves = planBalance(...evacuationInput(layout, brokers), { evacuate: true, byBytes: false });
+  const moves = planEvacuation(...evacuationInput(layout, brokers));
   const target = new Map(moves.map((move) => [nameOf(move), move.target]));
   const plan = layout.partitions.map((each) => ({ ...each, replicas: target.get(nameOf(each)) ?? each.replicas }));
   const unmoved = layout.partitions.filter(({ moving }) => moving);
@@ -105,8 +106,9 @@ export async function applyPlan(session: Session, file: string, { wait = false }
   const pair = moves.find(({ target }, at) => target.length === 2 && before[at]?.replicas.length !== 2);
   if (pair !== undefined) warnOfTwoReplicas(session, `${nameOf(pair)} gets`, 'Give it three in the plan.');
   await session.out.json(formatPlan(before.filter(({ replicas }, at) => replicas.join() !== moves[at]?.target.join())));
-  if (changed.length === 0) return void session.note('All replicas are already in place.');
+  // A partition that is already in place is submitted too, which pins it.
   await reassign(admin, moves, false, session.call);
+  if (changed.length === 0) return void session.note('All replicas are already in place.');
   session.note(
     `Moving ${count(changed.length, 'partition')}. The rollback plan is on stdout. \`flotilla reassign status\` shows the progress.`,
   );
@@ -125,16 +127,18 @@ export async function showStatus(session: Session): Promise<void> {
   if (states.length === 0) return void session.note('No moves are in progress.');
   const rows = states.flatMap(({ bytes, addingReplicas, ...state }) => {
     const shown = [nameOf(state), state.replicas.join(','), state.target.join(','), bytes === undefined ? '?' : byteSize(bytes)];
-    if (addingReplicas.length === 0) return [[...shown, '-', '-', '-', state.status]];
+    const why = describeMove(state);
+    if (addingReplicas.length === 0) return [[...shown, '-', '-', '-', state.status, why]];
     return addingReplicas.map(({ brokerId, share, behind, status }, at) => [
       ...(at === 0 ? shown : ['', '', '', '']),
       brokerId,
       share === undefined ? '?' : `${Math.floor(share * 100)}%`,
       behind === undefined ? '?' : integerText(behind),
       status,
+      at === 0 ? why : '',
     ]);
   });
-  const head = ['PARTITION', 'FROM', 'TO', 'SIZE', 'NEW ON', 'DONE', 'ENTRIES BEHIND', 'STATE'];
+  const head = ['PARTITION', 'FROM', 'TO', 'SIZE', 'NEW ON', 'DONE', 'ENTRIES BEHIND', 'STATE', 'WHY'];
   await session.out.line(table(head, rows, session.colour));
 }
 
@@ -154,6 +158,38 @@ export async function cancelMoves(session: Session, what: readonly string[], { a
   if (session.json) return void (await session.out.json(cancelled));
   if (cancelled.length === 0) return void session.note('No matching moves are in progress.');
   for (const each of cancelled) await session.out.line(`${nameOf(each)} goes back to ${each.replicas.join(',')}`);
+}
+
+export interface UnpinOptions {
+  readonly all?: boolean;
+}
+
+/** Hands pinned partitions back to the balancer. `what` is a list of topics and partitions. */
+export async function unpinPartitions(session: Session, what: readonly string[], { all = false }: UnpinOptions): Promise<void> {
+  if (all === what.length > 0) throw new UsageError('Give either TOPIC … or TOPIC/PARTITION …, or --all.');
+  await using client = await session.connect();
+  const { admin } = client;
+  const [{ topics }, ongoing] = await Promise.all([admin.describeCluster(session.call), admin.listReassignments([], session.call)]);
+  const targets = new Map(ongoing.map((move) => [nameOf(move), move.target]));
+  const unknown = new Set(what);
+  const moves: Move[] = [];
+  for (const { name: topic, topicId, partitions } of topics) {
+    for (const { partition, replicas, pinned } of partitions) {
+      const name = nameOf({ topic, partition });
+      unknown.delete(topic);
+      unknown.delete(name);
+      const isChosen = all || what.includes(topic) || what.includes(name);
+      if (isChosen && pinned) moves.push({ topic, topicId, partition, target: targets.get(name) ?? replicas, pin: false });
+    }
+  }
+  const [missing] = unknown;
+  if (missing !== undefined) throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `${missing} does not exist. Nothing was changed.`);
+  await reassign(admin, moves, false, session.call);
+  if (session.json) return void (await session.out.json(moves.map(({ topic, partition }) => ({ topic, partition }))));
+  if (moves.length === 0) return void session.note('None of these partitions is pinned. Nothing was changed.');
+  await session.out.line(
+    `Unpinned ${count(moves.length, 'partition')}. The balancer may move ${moves.length === 1 ? 'it' : 'them'} again.`,
+  );
 }
 
 async function chosen(

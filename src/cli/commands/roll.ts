@@ -27,6 +27,17 @@ const TRANSFERS_AT_ONCE = 16;
 /** The time limit for transfers. The broker transfers any remaining leaderships itself when it stops. */
 const DRAIN_MS = 15_000;
 
+/**
+ * The findings that do not stop a roll. A restart does not harm a topic that cannot accept records anyway or whose settings are wrong. Nor
+ * does it harm a majority in one rack, because only one machine restarts at a time.
+ */
+const HARMLESS_KINDS: ReadonlySet<string> = new Set([
+  'unwritable',
+  'internal-topic-damaged',
+  'replicas-in-one-rack',
+  'controllers-in-one-rack',
+]);
+
 export async function rollCluster(session: Session, options: RollOptions): Promise<void> {
   await using cluster = new HealthPoller(session);
   const roll = new Roll(session, cluster, options);
@@ -97,10 +108,7 @@ class Roll {
   async untilHealthy(when: string): Promise<ClusterHealth> {
     return this.#until(`The cluster did not become healthy ${when}`, async () => {
       const poll = await this.#cluster.poll();
-      // A restart does not harm a topic that cannot accept records anyway, or whose settings are wrong.
-      const isWhole =
-        !('reason' in poll) &&
-        poll.findings.every(({ severity, kind }) => severity === 'notice' || kind === 'unwritable' || kind === 'internal-topic-damaged');
+      const isWhole = !('reason' in poll) && poll.findings.every(({ severity, kind }) => severity === 'notice' || HARMLESS_KINDS.has(kind));
       return isWhole ? { done: poll } : { why: headline(poll) };
     });
   }

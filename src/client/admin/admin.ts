@@ -35,6 +35,7 @@ import { describeRaftGroup, listRaftGroups, type RaftGroupFilter } from '../raft
 import type { RaftGroupDescription } from '../raft/wire.ts';
 import { AclAdmin } from './acls.ts';
 import { type CreateBackupOptions, type CreatedBackup, createBackup } from './backups.ts';
+import { type BalancerStatus, balancerStatus } from './balancer.ts';
 import { ChangeQueue } from './changes.ts';
 import {
   type BrokerStateName,
@@ -439,22 +440,23 @@ export class Admin {
   /**
    * Moves partition replicas to other brokers, or changes their number. All partitions of the call are accepted, or none. Resolves once the
    * change is committed. Use {@link listReassignments} to follow the moves. The partitions stay available and keep their number of copies
-   * meanwhile. Requesting the current or pending assignment is not an error. Kafka: AlterPartitionReassignments (KIP-455).
-   * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REPLICA_ASSIGNMENT (the list is empty, or a broker is unknown, down or
-   *   listed twice), REASSIGNMENT_IN_PROGRESS (a move to other brokers is running: cancel it or wait), UNSUPPORTED_VERSION, INVALID_REQUEST
-   *   (a partition is listed twice, or there are more than 1000)
+   * meanwhile. Requesting the current or pending assignment is not an error. The request overrules a move of the balancer, and pins the
+   * partitions unless their `pin` is false. Kafka: AlterPartitionReassignments (KIP-455).
+   * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REPLICA_ASSIGNMENT (the list is empty, or a broker is unknown, down,
+   *   listed twice or has no room), REASSIGNMENT_IN_PROGRESS (another requested move is running: cancel it or wait), UNSUPPORTED_VERSION,
+   *   INVALID_REQUEST (a partition is listed twice, or there are more than 1000)
    */
   async reassignPartitions(partitions: readonly PartitionReassignment[], options?: ChangeOptions): Promise<void> {
-    const reads = { ...placeReads, brokers: brokerIds };
+    const reads = { ...placeReads, brokers: brokerIds, pin: flag };
     const moves = readEach('reassignPartitions', partitions, 'partitions', reads, ['topic', 'partition', 'brokers']);
     await reassignPartitions(this.#changes, moves, this.#read('reassignPartitions', options, operateReads));
   }
 
   /**
-   * Cancels moves. Each partition keeps its current voters.
+   * Cancels moves. Each partition keeps its current voters, and is pinned to them, so that the balancer does not start again.
    * @throws NO_REASSIGNMENT_IN_PROGRESS, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID
    */
-  async cancelReassignments(partitions: readonly Omit<PartitionReassignment, 'brokers'>[], options?: ChangeOptions): Promise<void> {
+  async cancelReassignments(partitions: readonly Omit<PartitionReassignment, 'brokers' | 'pin'>[], options?: ChangeOptions): Promise<void> {
     const places = readEach('cancelReassignments', partitions, 'partitions', placeReads, ['topic', 'partition']);
     await cancelReassignments(this.#changes, places, this.#read('cancelReassignments', options, operateReads));
   }
@@ -462,6 +464,15 @@ export class Admin {
   /** Lists the moves in progress for these topics (default: all), as one broker knows them. @throws UNKNOWN_TOPIC_OR_PARTITION */
   async listReassignments(topics: readonly string[] = [], options?: CallOptions): Promise<OngoingReassignment[]> {
     return listReassignments(this.#cluster, names(topics, 'topics'), this.#read('listReassignments', options, callReads));
+  }
+
+  /**
+   * Returns the balancer's mode, the moves in progress with their reasons, the repairs that are not possible with what they need, and how
+   * full the brokers are. The figures are those of the balancer's last review, and may be about ten seconds old.
+   * @throws NOT_CONTROLLER (no controller is active), UNSUPPORTED_VERSION (its release has no balancer), CLUSTER_AUTHORIZATION_FAILED
+   */
+  async balancerStatus(options?: CallOptions): Promise<BalancerStatus> {
+    return balancerStatus(this.#cluster, this.#read('balancerStatus', options, callReads));
   }
 
   /**

@@ -131,7 +131,7 @@ export function readChange(observer: Warns, call: string, change: unknown): Part
 export const brokerState: OptionReader<BrokerStateName> = oneOf('active', 'draining', 'decommissioning');
 export const brokerIds = listOf(brokerId, 'broker ids');
 
-export const placeReads: OptionReaders<Omit<PartitionReassignment, 'brokers'>> = {
+export const placeReads: OptionReaders<Omit<PartitionReassignment, 'brokers' | 'pin'>> = {
   topic: topicName,
   topicId: text,
   partition: partitionNumber,

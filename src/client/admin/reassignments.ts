@@ -1,6 +1,8 @@
 /** Starts, cancels and lists moves of replicas to other brokers. */
+
 import { create } from '@bufbuild/protobuf';
 import { hex } from '../../base/bytes.ts';
+import type { MoveReason } from '../../base/move-reasons.ts';
 import { Admin, ListReassignmentsRequestSchema, ReassignPartitionsRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type CallOptions, callAny } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -16,6 +18,11 @@ export interface PartitionReassignment {
   readonly partition: number;
   /** One broker id for each replica, the preferred leader first. */
   readonly brokers: readonly number[];
+  /**
+   * Pins the partition to these brokers. The balancer then moves it only if it loses a replica, or a disk fills up. False hands the
+   * partition back to the balancer. Default: true.
+   */
+  readonly pin?: boolean | undefined;
 }
 
 /** A partition whose replicas are being moved. */
@@ -28,9 +35,11 @@ export interface OngoingReassignment {
   readonly replicas: readonly number[];
   /** The ids of the target brokers. If they equal `replicas`, a lost replica is being replaced, or a move is being canceled. */
   readonly target: readonly number[];
+  /** Why the balancer moves the partition. Not set if the move was requested, or only changes the preferred leader. */
+  readonly reason?: MoveReason;
 }
 
-type PartitionRef = Omit<PartitionReassignment, 'brokers'>;
+type PartitionRef = Omit<PartitionReassignment, 'brokers' | 'pin'>;
 
 /** See Admin.reassignPartitions. */
 export async function reassignPartitions(
@@ -38,7 +47,12 @@ export async function reassignPartitions(
   partitions: readonly PartitionReassignment[],
   options: ChangeOptions,
 ): Promise<void> {
-  const moves = partitions.map(({ brokers, ...place }) => ({ ...partitionToWire(place), brokers: [...brokers], cancel: false }));
+  const moves = partitions.map(({ brokers, pin = true, ...place }) => ({
+    ...partitionToWire(place),
+    brokers: [...brokers],
+    cancel: false,
+    unpinned: !pin,
+  }));
   await change(changes, moves, options);
 }
 
@@ -63,12 +77,13 @@ export async function listReassignments(cluster: Cluster, topics: readonly strin
     ({ error }) => throwIfFinal(error),
     options,
   );
-  return response.partitions.map(({ topic, topicId, partition, replicas, target }) => ({
+  return response.partitions.map(({ topic, topicId, partition, replicas, target, reason }) => ({
     topic,
     topicId: hex(topicId),
     partition,
     replicas,
     target,
+    ...(reason !== '' && { reason: reason as MoveReason }),
   }));
 }
 

@@ -22,7 +22,10 @@ export interface TopicInfo {
   readonly name: string;
   /** 32 hex digits */
   readonly topicId: string;
-  readonly partitions: readonly TopicPartitionInfo[];
+  readonly partitions: readonly (TopicPartitionInfo & {
+    /** Set if an operator chose the brokers, so that the balancer leaves the partition on them. */
+    readonly pinned?: true;
+  })[];
   readonly configs: Readonly<{ [key: string]: string }>;
 }
 
@@ -64,12 +67,13 @@ export interface OpenTransactionInfo {
 }
 
 export function topicInfo(topic: TopicMetadata): TopicInfo {
-  const partitions = topic.partitions.map(({ partition, leader, leaderEpoch, replicas, recoveries }) => ({
+  const partitions = topic.partitions.map(({ partition, leader, leaderEpoch, replicas, recoveries, pinned }) => ({
     partition,
     leader: idOf(leader),
     leaderEpoch,
     replicas,
     recoveries: readRecoveries(recoveries),
+    ...(pinned === true && { pinned }),
   }));
   return { name: topic.name, topicId: hex(topic.topicId), partitions, configs: configsOf(topic.configs) };
 }

@@ -225,6 +225,9 @@ function clockFindings({ reports }: HealthView): Finding[] {
 
 /** A machine holds one replica of a partition however many brokers it runs, so only brokers on equally sized machines are compared. */
 function balanceFindings(view: HealthView): Finding[] {
+  // A balancer that may move every partition evens out the counts itself, as far as racks and disks allow.
+  const { balancer } = view;
+  if (balancer?.protects && balancer.mode === 'full' && balancer.pinnedPartitions === 0) return [];
   const machines = byMachine(view.dataBrokers.filter(({ brokerId }) => view.reports.has(brokerId) && view.stateOf(brokerId) === 'active'));
   const sizes = new Set(machines.map(({ length }) => length));
   const idsOf = (size: number) => machines.flatMap((on) => (on.length === size ? on.map(({ brokerId }) => brokerId) : []));

@@ -1,9 +1,13 @@
 /** Collects the health reports of all brokers, with a fallback for releases that lack the Health call. */
+
 import { create } from '@bufbuild/protobuf';
+import type { BalancerMode, BalancerReport, BalancerState, BlockCause } from '../../base/balancer-status.ts';
 import { hex } from '../../base/bytes.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import type { MoveReason } from '../../base/move-reasons.ts';
 import { Admin, ListReassignmentsRequestSchema, MetadataRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
+import type { BalancerReport as BalancerReportOnWire } from '../../gen/flotilla/v1/balancer_pb.ts';
 import type { BrokerNode } from '../../gen/flotilla/v1/common_pb.ts';
 import {
   DiskRoom,
@@ -161,6 +165,7 @@ function reportOf(response: HealthResponse, clockMs: number): BrokerReport {
     flaws: response.flaws.map(({ kind, detail }) => ({ kind, detail })),
     store: response.store,
     linkProblems: response.linkProblems,
+    balancer: response.balancer && balancerReportOf(response.balancer),
     limitedBy: response.limitedBy || undefined,
     exposedListeners: response.exposedListeners,
     certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, problem }) => ({
@@ -168,6 +173,31 @@ function reportOf(response: HealthResponse, clockMs: number): BrokerReport {
       isAuthority,
       problem: problem || undefined,
       leftMs: Number(notAfterMs - response.clockMs),
+    })),
+  };
+}
+
+/** Passes on the modes, states, reasons and causes of a newer broker unchanged. */
+function balancerReportOf(report: BalancerReportOnWire): BalancerReport {
+  return {
+    mode: report.mode as BalancerMode,
+    isDefaultMode: report.isDefaultMode,
+    state: report.state as BalancerState,
+    waitingFor: report.waitingFor || undefined,
+    blocked: report.blocked.map(({ reason, cause, count, partitions, brokers, needs }) => ({
+      reason: reason as MoveReason,
+      cause: cause as BlockCause,
+      count,
+      partitions,
+      brokers,
+      needs: needs.map((need) => ({ rack: need.rack || undefined, brokers: need.brokers, bytes: need.bytes })),
+    })),
+    pinnedPartitions: report.pinnedPartitions,
+    brokers: report.brokers.map(({ brokerId, replicas, maxReplicas, disk }) => ({
+      brokerId,
+      replicas,
+      maxReplicas: maxReplicas || undefined,
+      disk: disk && { diskId: disk.diskId, capacityBytes: disk.capacityBytes, usedBytes: disk.usedBytes, freeBytes: disk.freeBytes },
     })),
   };
 }

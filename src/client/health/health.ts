@@ -5,16 +5,17 @@
 import { byMachine } from '../../base/failure-domains.ts';
 import { many } from '../../base/format-value.ts';
 import type { StoreHealth } from '../../contracts/tiers.ts';
+import { balancerFindings } from './balancer.ts';
 import { brokerFindings } from './brokers.ts';
 import { type Finding, type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
 import { flawFindings } from './flaws.ts';
 import { linkFindings } from './links.ts';
 import { loadFindings } from './load.ts';
-import { machineFindings } from './machines.ts';
 import type { PartitionCounts, PartitionStatus } from './partitions.ts';
 import { replicaCountFindings } from './replica-counts.ts';
 import type { ClusterReport, ReplicaTroubleKind } from './reports.ts';
 import { securityFindings } from './security.ts';
+import { spreadFindings } from './spread.ts';
 import { storeFindings, storeHealth } from './store.ts';
 import { transactionFindings } from './transactions.ts';
 import { type BrokerHealth, conditions, HealthView } from './view.ts';
@@ -47,7 +48,8 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     ...conditionFindings(view),
     ...troubleFindings(view),
     ...brokerFindings(view),
-    ...machineFindings(view),
+    ...spreadFindings(view),
+    ...balancerFindings(view),
     ...replicaCountFindings(view),
     ...securityFindings(view),
     ...flawFindings(view),
@@ -145,7 +147,7 @@ function moveFindings({ report: { moves } }: HealthView): Finding[] {
       kind: 'moving',
       severity: 'notice',
       message,
-      remedy: 'No action is needed. The moves finish on their own.',
+      remedy: 'No action is needed. Run `flotilla balancer status` to see why they move.',
       count: moves.length,
       named,
     },

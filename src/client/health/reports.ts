@@ -1,4 +1,5 @@
 /** The brokers' reports on themselves and their replicas, which are the input of a health assessment (health.ts). */
+import type { BalancerReport } from '../../base/balancer-status.ts';
 import type { FlotillaError } from '../../base/errors.ts';
 import type { LinkProblem } from '../../contracts/link-health.ts';
 import type { StoreReport } from '../../contracts/tiers.ts';
@@ -80,6 +81,8 @@ export interface BrokerReport {
   readonly store?: StoreReport | undefined;
   /** The problems of links and of the mirrors that the broker leads. Empty if replicas were not requested. */
   readonly linkProblems?: readonly LinkProblem[] | undefined;
+  /** Set only by the active controller. */
+  readonly balancer?: BalancerReport | undefined;
 }
 
 /** A partition in which an open transaction blocks `read_committed` readers. */
@@ -146,6 +149,8 @@ export interface KnownTopic {
     readonly replicas: readonly number[];
     /** The last reported leader, or 0 if none is known. */
     readonly leader: number;
+    /** True if an operator chose the brokers. */
+    readonly pinned?: boolean | undefined;
     /** Past recoveries with data loss, oldest first. Older releases report none. */
     readonly recoveries?: readonly Pick<PartitionRecovery, 'brokerId' | 'endOffset' | 'atMs'>[];
   }[];

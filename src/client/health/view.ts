@@ -1,4 +1,5 @@
 /** Aggregates the brokers' reports in one pass. The findings of an assessment are derived from the result. */
+import type { BalancerReport } from '../../base/balancer-status.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { Tally } from './findings.ts';
 import { metadataHealth, type PartitionHealth, type PartitionStatus, partitionHealths, type Reports, reportsOf } from './partitions.ts';
@@ -28,6 +29,15 @@ export interface BrokerHealth {
 
 /** The most severe first. */
 export const conditions: readonly PartitionStatus[] = ['offline', 'leaderless', 'refusing', 'unknown', 'under-replicated', 'healthy'];
+
+/** The feature level of the first release with the balancer. Below it, the balancer only restores lost replicas. */
+export const FIRST_BALANCER_LEVEL = 17;
+
+/** Returns the active controller's report. A deposed controller may still send one, so the one with the newest metadata counts. */
+export function newestBalancerReport(reports: Reports): BalancerReport | undefined {
+  const controllers = [...reports.values()].filter((report) => report.balancer !== undefined);
+  return controllers.sort((a, b) => b.metadataIndex - a.metadataIndex)[0]?.balancer;
+}
 
 /** A summary of all partitions. */
 export class HealthView {
@@ -68,6 +78,12 @@ export class HealthView {
   /** All brokers but the dedicated controllers. */
   get dataBrokers(): BrokerAnswer[] {
     return this.report.brokers.filter(({ dedicatedController }) => !dedicatedController);
+  }
+
+  /** The balancer's report. `protects` is true if it spreads replicas and relieves disks by itself. */
+  get balancer(): (BalancerReport & { readonly protects: boolean }) | undefined {
+    const report = newestBalancerReport(this.reports);
+    return report && { ...report, protects: report.mode !== 'off' && (this.featureLevel ?? 0) >= FIRST_BALANCER_LEVEL };
   }
 
   get controllerId(): number | undefined {

@@ -1,5 +1,7 @@
-/** Lists and cancels replica moves, and balances the brokers. */
+/** Shows the balancer, lists and cancels replica moves, and balances the brokers. */
+
 import { h } from 'preact';
+import { describeMove } from '../../base/move-reasons.ts';
 import type { Election, ReassignmentList, ReplicaPlan } from '../../http/api/admin/replicas.ts';
 import { href } from '../frame/address.ts';
 import { api } from '../frame/api.ts';
@@ -13,6 +15,7 @@ import { bytes, count, percent, plural } from '../parts/format.ts';
 import { Button } from '../parts/layout.ts';
 import { Empty, loaded } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
+import { Balancer } from './balancer.ts';
 
 type Move = ReassignmentList['partitions'][number];
 type Load = ReplicaPlan['brokers'][number];
@@ -31,6 +34,7 @@ function progressOf({ addingReplicas, status }: Move) {
 const columns: readonly Column<Move>[] = [
   { title: 'Partition', value: nameOf, cell: (row) => h('a', { href: href(['raft', row.topic, row.partition]) }, nameOf(row)) },
   { title: 'Brokers', cell: ({ replicas, target }) => `${replicas.join(', ')} → ${target.join(', ')}` },
+  { title: 'Why', value: describeMove, cell: describeMove },
   { title: 'Size', value: (row) => row.bytes, cell: (row) => bytes(row.bytes), isNumber: true, isMinor: true },
   { title: 'Progress', cell: progressOf, isMinor: true },
   {
@@ -49,10 +53,15 @@ export function Reassignments() {
     ifAllowed(['move-replicas'], h(Button, { onClick: () => openDialog(h(Balance, null)) }, 'Balance brokers')),
     ifAllowed(['move-leaders'], h(Button, { onClick: () => openDialog(h(Elect, null)) }, 'Elect preferred leaders')),
   ];
-  const empty = h(Empty, { title: 'No replicas are moving.' }, 'They move when you balance, decommission a broker, or add replicas.');
-  return loaded(useLive<ReassignmentList>('reassignments'), ({ partitions }) =>
+  const empty = h(
+    Empty,
+    { title: 'No replicas are moving.' },
+    'The balancer moves them to repair the cluster and to even out its brokers.',
+  );
+  const moves = loaded(useLive<ReassignmentList>('reassignments'), ({ partitions }) =>
     h(Table<Move>, { label: 'reassignments', rows: partitions, columns, keyOf: nameOf, tools, empty }),
   );
+  return [ifAllowed(['describe-health'], h(Balancer, null)), moves];
 }
 
 function TakeBack(move: Move) {
@@ -64,7 +73,7 @@ function TakeBack(move: Move) {
   return h(
     ActionDialog,
     { title: `Take back the move of ${nameOf(move)}`, verb: 'Take back', command: { words: 'reassign cancel', args: [nameOf(move)] }, run },
-    h('p', null, `The partition stays on broker ${replicas.join(', ')}.`),
+    h('p', null, `The partition stays on broker ${replicas.join(', ')}, and is pinned there.`),
   );
 }
 

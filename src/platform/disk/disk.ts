@@ -99,7 +99,8 @@ export class NodeDisk implements Disk {
   }
 
   async freeSpace(path: string): Promise<DiskSpace> {
-    return spaceOf(await fsPromises.statfs(path));
+    const [fileSystem, { dev }] = await Promise.all([fsPromises.statfs(path), fsPromises.stat(path)]);
+    return { ...spaceOf(fileSystem), device: String(dev) };
   }
 
   lock(path: string): Promise<DiskLock> {

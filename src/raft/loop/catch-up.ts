@@ -7,6 +7,8 @@
  *
  * The follower with the least lag goes first, because it finishes and restores its group's majority soonest. Every {@link OLDEST_EVERY}th
  * read goes to the longest-waiting request instead, so followers that are far behind never starve.
+ *
+ * A read for a paced learner is small, and joins the queue only when the pace allows it (paced-reads.ts).
  */
 
 import type { Clock, Logger, Scheduler } from '../../base/environment.ts';
@@ -19,6 +21,7 @@ import { entrySize } from '../core/entry-codec.ts';
 import type { EntriesReadRequest } from '../core/types.ts';
 import type { RaftReplica } from '../replica/replica.ts';
 import type { RaftHostSettings } from '../settings.ts';
+import { PacedReads } from './paced-reads.ts';
 
 /** The pause before a failed read is reported to the core, which asks again immediately. */
 const RETRY_MS = 500;
@@ -29,25 +32,34 @@ const OLDEST_EVERY = 4;
 const MAX_AHEAD_MS = 250;
 /** The minimum size of a read, however low the rate is. */
 const MIN_READ_BYTES = 64 * 1024;
+/** A paced read has the size of this much time at the pace. A larger one would delay the records that are sent and synced after it. */
+const PACED_READ_MS = 10;
 
 export interface CatchUpOptions {
   readonly scheduler: Pick<Scheduler, 'after'> & Pick<Clock, 'monotonicMs'>;
   readonly log: Logger;
   /** Read on each use. */
-  readonly settings: Pick<RaftHostSettings, 'maxCatchUpBytes' | 'catchUpBytesPerSecond' | 'throttledBytesPerSecond'>;
+  readonly settings: Pick<
+    RaftHostSettings,
+    'maxCatchUpBytes' | 'catchUpBytesPerSecond' | 'throttledBytesPerSecond' | 'pacedBytesPerSecond'
+  >;
   /** The throttle shared by all traffic to replicas that are catching up. */
   readonly throttle: ByteRateLimiter;
+  /** The further limit that all traffic to paced learners shares. See Replica.pacesLearners. */
+  readonly pace: ByteRateLimiter;
 }
 
 interface Request {
   readonly replica: RaftReplica;
   readonly wanted: EntriesReadRequest;
+  readonly isPaced: boolean;
 }
 
 export class CatchUp {
   readonly #options: CatchUpOptions;
   /** Limits the bytes read per second. */
   readonly #rate: ByteRateLimiter;
+  readonly #paced: PacedReads<Request>;
   /** In order of arrival. */
   #queue: Request[] = [];
   /** The number of bytes being read. */
@@ -63,6 +75,7 @@ export class CatchUp {
     this.#options = options;
     this.#timers = new Timers(options.scheduler);
     this.#rate = new ByteRateLimiter(() => options.settings.catchUpBytesPerSecond);
+    this.#paced = new PacedReads(options.scheduler, options.pace, (request) => this.#enqueue(request));
   }
 
   get inFlight(): number {
@@ -72,7 +85,7 @@ export class CatchUp {
   /** Stops starting reads. */
   stop(): void {
     this.#stopped = true;
-    this.#inFlight -= this.#queue.length;
+    this.#inFlight -= this.#queue.length + this.#paced.stop();
     this.#queue = [];
     this.#timers.close();
   }
@@ -81,8 +94,17 @@ export class CatchUp {
   request(replica: RaftReplica, wanted: EntriesReadRequest): void {
     if (this.#stopped || replica.reading.has(wanted.to)) return;
     replica.reading = new Set([...replica.reading, wanted.to]);
-    this.#queue.push({ replica, wanted });
     this.#inFlight++;
+    if (!replica.isPaced(wanted.to, wanted.fromIndex)) {
+      this.#enqueue({ replica, wanted, isPaced: false });
+      return;
+    }
+    const pacedBytes = Math.max(MIN_READ_BYTES, Math.floor((this.#options.settings.pacedBytesPerSecond * PACED_READ_MS) / 1000));
+    this.#paced.add({ replica, wanted: { ...wanted, maxBytes: Math.min(wanted.maxBytes, pacedBytes) }, isPaced: true });
+  }
+
+  #enqueue(request: Request): void {
+    this.#queue.push(request);
     this.#startReads();
   }
 
@@ -104,10 +126,10 @@ export class CatchUp {
         });
         return;
       }
-      const { replica, wanted } = this.#next();
+      const { replica, wanted, isPaced } = this.#next();
       const maxBytes = Math.min(wanted.maxBytes, Math.max(limit, MIN_READ_BYTES));
       this.#bytes += maxBytes;
-      void this.#read({ replica, wanted: { ...wanted, maxBytes } }, Math.max(nowMs - MAX_AHEAD_MS, Math.min(nowMs, dueMs)));
+      void this.#read({ replica, wanted: { ...wanted, maxBytes }, isPaced }, Math.max(nowMs - MAX_AHEAD_MS, Math.min(nowMs, dueMs)));
     }
   }
 
@@ -125,23 +147,25 @@ export class CatchUp {
     return this.#queue.splice(chosen, 1)[0] as Request;
   }
 
-  async #read({ replica, wanted }: Request, sinceMs: number): Promise<void> {
+  async #read({ replica, wanted, isPaced }: Request, sinceMs: number): Promise<void> {
     const entries = await this.#entries(replica, wanted);
     replica.reading = new Set([...replica.reading].filter((to) => to !== wanted.to));
     this.#bytes -= wanted.maxBytes;
     this.#inFlight--;
-    this.#charge(entries ?? [], sinceMs);
+    const bytes = this.#charge(entries ?? [], sinceMs);
     if (entries !== undefined) replica.supply(wanted.to, entries);
     else this.#timers.after(RETRY_MS, () => replica.supply(wanted.to, []));
+    if (isPaced) this.#paced.finished(bytes);
     this.#startReads();
   }
 
-  /** Charges the bytes from the time the read began, so that the time spent reading does not count as idle time. */
-  #charge(entries: readonly Entry[], sinceMs: number): void {
+  /** Charges the bytes from the time the read began, so that the time spent reading does not count as idle time. Returns them. */
+  #charge(entries: readonly Entry[], sinceMs: number): number {
     let bytes = 0;
     for (const entry of entries) bytes += entrySize(entry);
     this.#rate.take(bytes, sinceMs);
     this.#options.throttle.take(bytes, sinceMs);
+    return bytes;
   }
 
   /** Returns undefined if the read failed. */

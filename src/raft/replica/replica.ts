@@ -102,6 +102,7 @@ export class RaftReplica implements Replica {
   #configuredAtMs = 0;
   /** Created by the first call and then kept, so that round numbers are never reused. */
   #calls: LeaderRequests | undefined;
+  pacesLearners = false;
   #quarantined: string | undefined;
   #skippedTicks = 0;
   #onProbation: boolean;
@@ -205,6 +206,12 @@ export class RaftReplica implements Replica {
   /** True when the replica is a voter or learner of the group. */
   hasMember(replicaId: ReplicaId): boolean {
     return this.#memberBroker(replicaId) !== undefined;
+  }
+
+  /** Whether the entry at `index` is sent to that follower at the slow pace. See {@link pacesLearners}. */
+  isPaced(follower: ReplicaId, index: number): boolean {
+    if (!this.pacesLearners || index >= this.core.configurationIndex) return false;
+    return this.core.configuration.learners.some(({ replicaId }) => replicaId === follower);
   }
 
   durableOn(count: number): number {

@@ -19,6 +19,8 @@ export interface SnapshotSenderOptions {
   readonly log: Logger;
   /** The throttle shared by all traffic to replicas that are catching up. */
   readonly throttle: ByteRateLimiter;
+  /** The further limit that all traffic to paced learners shares. See Replica.pacesLearners. */
+  readonly pace: ByteRateLimiter;
   readonly send: (to: BrokerId, message: SnapshotMessage) => void;
   /** Called if a follower could not use a snapshot. The local copy may be corrupt. */
   readonly onRejected: (replica: RaftReplica) => void;
@@ -31,6 +33,8 @@ interface Transfer {
   readonly id: number;
   /** False for a replica that pulls, and is a member only by a configuration that this replica lacks. */
   readonly wasMember: boolean;
+  /** The index of the first entry that the follower lacked when it needed the snapshot. */
+  readonly missingIndex: number;
   /** Undefined while the transfer is queued or the snapshot is being opened. */
   snapshot: LogSnapshot | undefined;
   started: boolean;
@@ -65,7 +69,8 @@ export class SnapshotSender {
     const { environment } = this.#options;
     const id = (environment.uint32() & 0xfffff) * 2 ** 32 + environment.uint32();
     const wasMember = replica.hasMember(to);
-    this.#transfers.set(key, { replica, to, id, wasMember, snapshot: undefined, started: false, idleMs: 0, sinceOfferMs: 0 });
+    const missingIndex = (replica.describe().followers.find((follower) => follower.replicaId === to)?.matchIndex ?? 0) + 1;
+    this.#transfers.set(key, { replica, to, id, wasMember, missingIndex, snapshot: undefined, started: false, idleMs: 0, sinceOfferMs: 0 });
     this.#startNext();
   }
 
@@ -110,13 +115,14 @@ export class SnapshotSender {
     return transfer?.id === id ? transfer : undefined;
   }
 
+  /** Starts the queued transfers in order. Only one paced transfer runs at a time, because it keeps its slot for long. */
   #startNext(): void {
-    let running = 0;
+    const running = [...this.#transfers.values()].filter((transfer) => transfer.started);
     for (const transfer of this.#transfers.values()) {
-      if (running >= this.#options.settings.maxSnapshotTransfers) return;
-      running++;
-      if (transfer.started) continue;
+      if (running.length >= this.#options.settings.maxSnapshotTransfers) return;
+      if (transfer.started || (isPaced(transfer) && running.some(isPaced))) continue;
       transfer.started = true;
+      running.push(transfer);
       void this.#start(transfer);
     }
   }
@@ -151,11 +157,13 @@ export class SnapshotSender {
     // The limit is doubled because the queue may hold as many chunks again from transfers that have ended.
     if (this.#chunks.size >= 2 * maxSnapshotTransfers * snapshotWindowChunks) return;
     this.#chunks.set(`${keyOf(transfer.replica, transfer.to)}/${pull.file}/${pull.position}`, { transfer, pull });
-    if (this.#timer === undefined) this.#sendChunks();
+    // The timer may be waiting only for the pace, which does not hold this chunk back.
+    if (this.#timer === undefined || !isPaced(transfer)) this.#sendChunks();
   }
 
   #sendChunks(): void {
-    const { environment, throttle } = this.#options;
+    const { environment, throttle, pace } = this.#options;
+    this.#timer?.cancel();
     this.#timer = undefined;
     for (const [name, { transfer, pull }] of this.#chunks) {
       const nowMs = environment.monotonicMs();
@@ -164,13 +172,18 @@ export class SnapshotSender {
         this.#timer = environment.after(Math.min(waitMs, MAX_RATE_WAIT_MS), () => this.#sendChunks());
         return;
       }
+      if (isPaced(transfer) && pace.waitMs(nowMs) > 0) continue;
       this.#chunks.delete(name);
       const { replica, to, snapshot } = transfer;
       if (snapshot === undefined || this.#transfers.get(keyOf(replica, to)) !== transfer) continue;
       this.#rate.take(pull.length, nowMs);
       throttle.take(pull.length, nowMs);
+      if (isPaced(transfer)) pace.take(pull.length, nowMs);
       void this.#sendChunk(transfer, snapshot, pull);
     }
+    if (this.#chunks.size === 0) return;
+    const waitMs = Math.min(pace.waitMs(environment.monotonicMs()), MAX_RATE_WAIT_MS);
+    this.#timer = environment.after(waitMs, () => this.#sendChunks());
   }
 
   async #sendChunk(transfer: Transfer, snapshot: LogSnapshot, { file, position, length, checksum: has }: SnapshotPull): Promise<void> {
@@ -199,6 +212,10 @@ export class SnapshotSender {
     replica.snapshotDone(to, index);
     this.#startNext();
   }
+}
+
+function isPaced({ replica, to, missingIndex }: Transfer): boolean {
+  return replica.isPaced(to, missingIndex);
 }
 
 function keyOf(replica: RaftReplica, to: ReplicaId): string {

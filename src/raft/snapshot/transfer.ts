@@ -18,6 +18,8 @@ export interface SnapshotTransferOptions {
   readonly settings: RaftHostSettings;
   /** The throttle shared by all traffic to replicas that are catching up. */
   readonly throttle: ByteRateLimiter;
+  /** The further limit that all traffic to paced learners shares. See Replica.pacesLearners. */
+  readonly pace: ByteRateLimiter;
   readonly log: Logger;
   readonly replica: (group: GroupKey) => RaftReplica | undefined;
   readonly install: SnapshotReceiverHost['install'];
@@ -31,10 +33,10 @@ export class SnapshotTransfer {
   readonly #receiver: SnapshotReceiver;
 
   constructor(options: SnapshotTransferOptions) {
-    const { environment, storage, transport, settings, throttle, log, install, onRejected } = options;
+    const { environment, storage, transport, settings, throttle, pace, log, install, onRejected } = options;
     this.#options = options;
     const send = (to: BrokerId, message: SnapshotMessage): void => void transport.send(to, 'bulk', encodeSnapshotMessage(message));
-    this.#sender = new SnapshotSender({ environment, settings, throttle, log, send, onRejected });
+    this.#sender = new SnapshotSender({ environment, settings, throttle, pace, log, send, onRejected });
     this.#receiver = new SnapshotReceiver({ storage, settings, environment, log, host: { send, install } });
   }
 

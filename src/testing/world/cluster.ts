@@ -136,6 +136,10 @@ export class SimCluster {
     return must(this.machines[id - 1], 'no such machine', id);
   }
 
+  rackOf(id: number): string {
+    return this.#options.racks?.[id - 1] ?? rackOf(id);
+  }
+
   /** The settings that all brokers share. */
   get settings(): Readonly<Record<string, string | number>> {
     return this.#options.settings ?? {};
@@ -227,7 +231,7 @@ export class SimCluster {
         'log.dirs': '/data',
         'flotilla.disk.reserve.bytes': '64KiB',
         ...this.#options.settings,
-        'broker.rack': this.#options.racks?.[id - 1] ?? rackOf(id),
+        'broker.rack': this.rackOf(id),
         ...this.#options.settingsOf?.(id),
         ...settings(),
       },

@@ -47,12 +47,14 @@ export interface DiskOperation {
 export type DiskOutcome = 'crash' | 'EIO' | 'ENOSPC' | 'misdirect' | undefined;
 export type Intercept = (operation: DiskOperation) => DiskOutcome;
 
-/** The capacity of a disk without a `fill` fault. */
-const CAPACITY_BYTES = 2 ** 40;
+/** The default size of a disk. It never fills up, so its space is not counted on each write. */
+const UNLIMITED_BYTES = 2 ** 40;
 /** The space that a new name uses. */
 const NAME_BYTES = 1;
 
 export class SimDisk implements Disk {
+  /** The size of the file system. A write beyond it fails with ENOSPC. It may change at any time, as when a volume is resized. */
+  sizeBytes = UNLIMITED_BYTES;
   /** Called before each operation to decide its outcome. */
   intercept: Intercept | undefined;
   /** Returns the milliseconds that an operation takes. With 0, it completes in the next turn. */
@@ -305,8 +307,8 @@ export class SimDisk implements Disk {
   freeSpace(path: string): Promise<DiskSpace> {
     return this.#run('freeSpace', normalize(path), 0, () => {
       const used = this.usedBytes;
-      const capacity = Math.min(CAPACITY_BYTES, ...Array.from(this.#fillings, (filling) => filling.capacity));
-      return { freeBytes: Math.max(0, capacity - used), totalBytes: CAPACITY_BYTES };
+      const capacity = Math.min(this.sizeBytes, ...Array.from(this.#fillings, (filling) => filling.capacity));
+      return { freeBytes: Math.max(0, capacity - used), totalBytes: this.sizeBytes };
     });
   }
 
@@ -373,6 +375,7 @@ export class SimDisk implements Disk {
 
   #outcomeOf(operation: DiskOperation): DiskOutcome {
     if (operation.growth > 0) {
+      if (this.sizeBytes < UNLIMITED_BYTES && this.usedBytes + operation.growth > this.sizeBytes) return 'ENOSPC';
       for (const { capacity, onFull } of this.#fillings) {
         if (this.usedBytes + operation.growth <= capacity) continue;
         onFull();

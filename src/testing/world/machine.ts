@@ -76,8 +76,8 @@ export class SimMachine {
 
   /** Replaces the disk with an empty one. */
   wipe(born: (disk: SimDisk) => void = () => {}): void {
-    const { latencyMs, reorders } = this.disk;
-    const disk = Object.assign(this.#newDisk(), { latencyMs, reorders });
+    const { latencyMs, reorders, sizeBytes } = this.disk;
+    const disk = Object.assign(this.#newDisk(), { latencyMs, reorders, sizeBytes });
     born(disk);
     this.replaceDisk({ disk, stores: new Map() });
     this.hasBitRot = false;
@@ -90,8 +90,8 @@ export class SimMachine {
    * still empty.
    */
   copyOf(original: SimMachine, unsynced: boolean, born: (disk: SimDisk) => void = () => {}): DiskContent {
-    const { latencyMs, reorders } = original.disk;
-    const disk = Object.assign(this.#newDisk(), { latencyMs, reorders });
+    const { latencyMs, reorders, sizeBytes } = original.disk;
+    const disk = Object.assign(this.#newDisk(), { latencyMs, reorders, sizeBytes });
     born(disk);
     disk.copyFrom(original.disk, unsynced);
     return { disk, stores: new Map([...original.stores].map(([path, store]) => [path, copyOfStore(store)])) };

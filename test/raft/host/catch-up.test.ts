@@ -16,11 +16,12 @@ class Follower {
   supplies = 0;
   readonly replica: RaftReplica;
 
-  constructor(environment: VirtualEnvironment, catchUp: () => CatchUp, lag: number, asksOn: boolean) {
+  constructor(environment: VirtualEnvironment, catchUp: () => CatchUp, lag: number, asksOn: boolean, isPaced: boolean) {
     const replica = {
       group: groupKey(0),
       lastIndex: 1_000_000,
       closed: false,
+      isPaced: () => isPaced,
       reading: new Set<ReplicaId>(),
       log: {
         readEntries: async () => {
@@ -45,12 +46,14 @@ interface Rates {
   maxCatchUpBytes: number;
   catchUpBytesPerSecond: number;
   throttledBytesPerSecond: number;
+  pacedBytesPerSecond: number;
 }
 
 const FREE: Rates = {
   maxCatchUpBytes: 1e9,
   catchUpBytesPerSecond: Number.POSITIVE_INFINITY,
   throttledBytesPerSecond: Number.POSITIVE_INFINITY,
+  pacedBytesPerSecond: Number.POSITIVE_INFINITY,
 };
 
 function world(given: Partial<Rates>, lateMs = 0) {
@@ -61,9 +64,10 @@ function world(given: Partial<Rates>, lateMs = 0) {
   };
   const settings = { ...FREE, ...given };
   const throttle = new ByteRateLimiter(() => settings.throttledBytesPerSecond);
-  const catchUp = new CatchUp({ scheduler, log: silentLogger, settings, throttle });
-  const follower = (lag: number, asksOn = true): Follower => {
-    const made = new Follower(environment, () => catchUp, lag, asksOn);
+  const pace = new ByteRateLimiter(() => settings.pacedBytesPerSecond);
+  const catchUp = new CatchUp({ scheduler, log: silentLogger, settings, throttle, pace });
+  const follower = (lag: number, asksOn = true, isPaced = false): Follower => {
+    const made = new Follower(environment, () => catchUp, lag, asksOn, isPaced);
     made.ask(catchUp, lag);
     return made;
   };
@@ -228,4 +232,17 @@ test('all followers that wait for the rate share one timer', async () => {
     await environment.run(10);
   }
   expect(environment.timers).toBe(1);
+});
+
+test('paced learners share the pace in turn, and hold back no other follower', async () => {
+  const { environment, catchUp, follower } = world({ pacedBytesPerSecond: 20_000 });
+  const paced = [follower(900_000, true, true), follower(10, true, true)];
+  const urgent = follower(500_000);
+  await environment.run(2_000);
+  // A page has 1,000 bytes, and a read takes a millisecond.
+  for (const { supplies } of paced) expect(Math.abs(supplies - 20)).toBeLessThanOrEqual(1);
+  expect(urgent.supplies).toBeGreaterThan(1_900);
+  catchUp.stop();
+  await environment.run(1_000);
+  expect(catchUp.inFlight).toBe(0);
 });

@@ -18,6 +18,8 @@ const SETTINGS = {
   maxSnapshotTransfers: 2,
 };
 
+const PACED_BYTES_PER_SECOND = 100;
+
 /** A leader of several groups. Its followers are replicas 1, 2, … on brokers 1, 2, … */
 function leader(settings: Partial<typeof SETTINGS> = {}, throttledBytesPerSecond = Number.POSITIVE_INFINITY) {
   const environment = new VirtualEnvironment();
@@ -30,6 +32,8 @@ function leader(settings: Partial<typeof SETTINGS> = {}, throttledBytesPerSecond
     doubted: 0,
     /** The replicas in each group's configuration. */
     members: new Set([1, 2, 3, 4, 5]),
+    /** The followers that are paced learners. */
+    paced: new Set<number>(),
     /** Opening a snapshot waits for this. */
     disk: Promise.resolve(),
     opens: true,
@@ -42,6 +46,7 @@ function leader(settings: Partial<typeof SETTINGS> = {}, throttledBytesPerSecond
     settings: { ...SETTINGS, ...settings },
     log: silentLogger,
     throttle: new ByteRateLimiter(() => throttledBytesPerSecond),
+    pace: new ByteRateLimiter(() => PACED_BYTES_PER_SECOND),
     send: (to, message) => void sent.push({ to, message }),
     onRejected: () => void world.doubted++,
   });
@@ -70,6 +75,8 @@ function leader(settings: Partial<typeof SETTINGS> = {}, throttledBytesPerSecond
       replicaId: 50 as ReplicaId,
       closed: false,
       log: { openSnapshot },
+      describe: () => ({ followers: [] }),
+      isPaced: (id: ReplicaId) => world.paced.has(id),
       hasMember: (id: ReplicaId) => world.members.has(id),
       brokerOf: (id: ReplicaId) => id as number as BrokerId,
       snapshotDone: (to: ReplicaId, index: number | undefined) => void world.told.push([group, to, index]),
@@ -99,6 +106,25 @@ function done(offer: SnapshotOffer, failed = false): SnapshotMessage & { type: '
 }
 
 describe('an outgoing snapshot', () => {
+  test('for a paced learner is sent at the pace, one at a time, and holds back no other snapshot', async () => {
+    const world = leader();
+    world.paced.add(1).add(2);
+    for (const to of [1, 2, 3]) world.sender.wanted(world.replica(1), id(to));
+    await world.pass(0);
+    const [paced, urgent] = offers(world.sent) as [SnapshotOffer, SnapshotOffer];
+    expect(offers(world.sent).map(({ to }) => to)).toEqual([1, 3]);
+    for (const position of [0, 10, 20]) world.sender.received(broker(1), pull(paced, position));
+    for (const position of [0, 10]) world.sender.received(broker(3), pull(urgent, position));
+    const receivers = () => chunks(world.sent).map(({ to }) => to);
+    await world.environment.run(99);
+    expect(receivers()).toEqual([1, 3, 3]);
+    await world.environment.run(102);
+    expect(receivers()).toEqual([1, 3, 3, 1, 1]);
+    world.sender.received(broker(1), done(paced));
+    await world.pass(0);
+    expect(offers(world.sent).at(-1)?.to).toBe(2);
+  });
+
   test('ends as soon as its replica is removed from the group, and the next one takes its place', async () => {
     const world = leader();
     // Replica 9 pulls. It is a member only by a configuration that this replica lacks.

@@ -7,6 +7,7 @@ import { logFaults } from './log.ts';
 import { membershipFaults } from './membership.ts';
 import { networkFaults } from './network.ts';
 import { processFaults } from './process.ts';
+import { rackOutage } from './racks.ts';
 import { stepFaults } from './steps.ts';
 import { storeFaults } from './store.ts';
 
@@ -17,5 +18,5 @@ export const COMMON_FAULTS: readonly string[] = drawn.map(({ name }) => name);
 
 /** All faults by name. */
 export const FAULTS: ReadonlyMap<string, Fault> = new Map(
-  [...drawn, pauseTwice, ...stepFaults, ...storeFaults].map((fault) => [fault.name, fault]),
+  [...drawn, pauseTwice, rackOutage, ...stepFaults, ...storeFaults].map((fault) => [fault.name, fault]),
 );

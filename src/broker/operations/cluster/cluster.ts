@@ -1,6 +1,8 @@
 /** Cluster membership and administrative operations. All but {@link describeCluster} may fail with an authorization error. */
 
 import type { BrokerId, ClusterId, TopicId } from '../../../base/ids.ts';
+import type { MoveReason } from '../../../base/move-reasons.ts';
+import { moveReasonOf } from '../../../controller/reassignment.ts';
 import type { ControllerHint, Operation, Reassignment } from '../../../controller/types.ts';
 import type { BrokerRegistration, MetadataImage, QuorumRecovery } from '../../../metadata/image.ts';
 import type { Action } from '../../access/authorization/actions.ts';
@@ -94,6 +96,8 @@ export interface OngoingReassignment {
   readonly replicas: readonly BrokerId[];
   /** The replicas after the reassignment. */
   readonly target: readonly BrokerId[];
+  /** Why the balancer moves the partition. Undefined if it did not start the move. */
+  readonly reason: MoveReason | undefined;
 }
 
 /**
@@ -113,10 +117,12 @@ export function listReassignments(
 
 function ongoing(image: MetadataImage, topicId: TopicId): readonly OngoingReassignment[] {
   const topic = image.topics.get(topicId);
-  return (topic?.partitions ?? []).flatMap(({ partition, replicas, target }) => {
+  return (topic?.partitions ?? []).flatMap((moving) => {
+    const { partition, replicas, target } = moving;
     if (topic === undefined || target === undefined) return [];
     const brokersOf = (all: typeof replicas) => all.map(({ brokerId }) => brokerId);
-    return [{ topic: topic.name, topicId, partition, replicas: brokersOf(replicas), target: brokersOf(target.replicas) }];
+    const reason = moveReasonOf(image, moving);
+    return [{ topic: topic.name, topicId, partition, replicas: brokersOf(replicas), target: brokersOf(target.replicas), reason }];
   });
 }
 

@@ -102,9 +102,9 @@ async function grow(round: SyncRound, refusals: Map<string, string>): Promise<vo
     const partitions = original.partitions.length;
     if (partitions <= topic.partitions.length) continue;
     const seed = context.broker.environment.uint32();
-    await controllerOf(context).commit((image) => {
+    await controllerOf(context).commit((image, _atMs, limitsOf) => {
       if (!isMirroring(image.topics.get(topicId))) return [];
-      return unlessRefused(name, refusals, () => growTopicRecords(image, { topic: name, topicId, partitions }, seed));
+      return unlessRefused(name, refusals, () => growTopicRecords(image, { topic: name, topicId, partitions }, { seed, limitsOf }));
     }, signal);
   }
 }
@@ -121,11 +121,12 @@ async function create(
   const draw = () => ({ topicId: randomUuid(() => environment.uint32()) as TopicId, seed: environment.uint32() });
   for (const run of inEntries(missing.filter(({ name }) => configs.has(name)))) {
     const drawn = run.map((original) => ({ original, own: configs.get(original.name) ?? new Map(), draw: draw() }));
-    const records = await controllerOf(context).commit((image, atMs) => {
+    const records = await controllerOf(context).commit((image, atMs, limitsOf) => {
       if (image.links?.get(link.name)?.configs !== link.configs || image.links.get(link.name)?.isSwitched) return [];
       let after = image;
       return drawn.flatMap((topic) => {
-        const added = unlessRefused(topic.original.name, refusals, () => mirrorRecords(round, after, topic, atMs));
+        const mirror = { ...topic, draw: { ...topic.draw, limitsOf } };
+        const added = unlessRefused(topic.original.name, refusals, () => mirrorRecords(round, after, mirror, atMs));
         after = applyRecords(after, after.index, added).image;
         return added;
       });

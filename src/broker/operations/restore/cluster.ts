@@ -1,8 +1,10 @@
 /** Copies a backup's metadata into an empty cluster, on the controller. Each step follows from the image, so a second call resumes it. */
+
 import { must } from '../../../base/assert.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { RestoreReport } from '../../../contracts/restore.ts';
 import type { QuorumController } from '../../../controller/controller.ts';
+import type { LimitsOf } from '../../../controller/topics.ts';
 import type { MetadataImage, TopicImage } from '../../../metadata/image.ts';
 import type { MetadataRecord } from '../../../metadata/records.ts';
 import type { BackupName, ClusterRestore } from '../../../metadata/restores.ts';
@@ -103,9 +105,14 @@ async function copy(
   settings: readonly MetadataRecord[],
   signal: AbortSignal,
 ) {
-  const step = (recordsOf: (image: MetadataImage, restore: ClusterRestore) => readonly MetadataRecord[]) =>
-    controller.commit((image) => (image.restore?.isCopied ? [] : recordsOf(image, must(image.restore, 'the restore has begun'))), signal);
+  const step = (recordsOf: (image: MetadataImage, restore: ClusterRestore, limitsOf: LimitsOf) => readonly MetadataRecord[]) =>
+    controller.commit((image, _atMs, limitsOf) => {
+      return image.restore?.isCopied ? [] : recordsOf(image, must(image.restore, 'the restore has begun'), limitsOf);
+    }, signal);
   for (let at = 0; at < settings.length; at += SETTINGS_PER_ENTRY) await step(() => settings.slice(at, at + SETTINGS_PER_ENTRY));
-  for (let isDone = false; !isDone; ) isDone = (await step((image, restore) => nextTopicRecords(image, stored, restore))).length === 0;
+  for (let isDone = false; !isDone; ) {
+    const records = await step((image, restore, limitsOf) => nextTopicRecords(image, stored, restore, limitsOf));
+    isDone = records.length === 0;
+  }
   await step((_, restore) => [{ type: 'clusterRestore', restore: { ...restore, isCopied: true } }]);
 }

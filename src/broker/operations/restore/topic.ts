@@ -53,13 +53,13 @@ export async function restoreTopic(context: RestoreContext, request: RestoreTopi
   const to = { name, topicId: newIdOf(tombstone, backup.id) };
   if (!request.validateOnly) {
     await carryAll(context, { ...from, to }, limits);
-    await controller.commit((image, atMs) => {
+    await controller.commit((image, atMs, limitsOf) => {
       if (image.topicIds.get(name) === to.topicId) return [];
       tombstonesFor(image, { ...request, topicId });
       refuseExisting(image, name);
       const restore = { ...from, atMs, firstProducerId: image.nextProducerId, folders };
       const stored = must(backup.image.topics.get(from.topicId), 'the backup has the topic');
-      return [{ type: 'removeTombstone', deletedTopicId: topicId }, ...topicRecords(image, stored, to, restore)];
+      return [{ type: 'removeTombstone', deletedTopicId: topicId }, ...topicRecords(image, stored, to, restore, limitsOf)];
     }, signal);
     log.info('topic.restored', { topic: name, from: request.name, backup: backup.id });
   }

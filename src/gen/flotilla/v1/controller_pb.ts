@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/controller.proto.
  */
 export const file_flotilla_v1_controller: GenFile = /*@__PURE__*/
-  fileDesc("ChxmbG90aWxsYS92MS9jb250cm9sbGVyLnByb3RvEgtmbG90aWxsYS52MSKcAgoVUmVnaXN0ZXJCcm9rZXJSZXF1ZXN0EhEKCWJyb2tlcl9pZBgBIAEoDRIUCgxkaXJlY3RvcnlfaWQYAiABKAkSEwoLaW5jYXJuYXRpb24YAyABKAMSDAoEcmFjaxgEIAEoCRIvCglsaXN0ZW5lcnMYBSADKAsyHC5mbG90aWxsYS52MS5MaXN0ZW5lckFkZHJlc3MSFAoMcGVlcl9hZGRyZXNzGAYgASgJEisKCGZlYXR1cmVzGAcgAygLMhkuZmxvdGlsbGEudjEuRmVhdHVyZVJhbmdlEg0KBXJvbGVzGAggAygJEhIKCmNsdXN0ZXJfaWQYCSABKAkSDwoHbWFjaGluZRgKIAEoCRIPCgdlYXJsaWVyGAsgAygDIjAKD0xpc3RlbmVyQWRkcmVzcxIMCgRuYW1lGAEgASgJEg8KB2FkZHJlc3MYAiABKAkiQgoMRmVhdHVyZVJhbmdlEgwKBG5hbWUYASABKAkSEQoJbWluX2xldmVsGAIgASgNEhEKCW1heF9sZXZlbBgDIAEoDSI7ChZSZWdpc3RlckJyb2tlclJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3Ii2wEKFkJyb2tlckhlYXJ0YmVhdFJlcXVlc3QSEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEi0KB2xlYWRlcnMYAyADKAsyHC5mbG90aWxsYS52MS5QYXJ0aXRpb25MZWFkZXISEAoIc3RvcHBpbmcYBCABKAgSFgoObWV0YWRhdGFfaW5kZXgYBSABKAMSGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBiABKA0SJQoEbG9hZBgHIAEoCzIXLmZsb3RpbGxhLnYxLkxlYWRlckxvYWQiYAoKTGVhZGVyTG9hZBIOCgZ3ZWlnaHQYASABKAESEgoKcGFydGl0aW9ucxgCIAEoDRIuCghoZWF2aWVzdBgDIAMoCzIcLmZsb3RpbGxhLnYxLlBhcnRpdGlvbldlaWdodCJGCg9QYXJ0aXRpb25XZWlnaHQSEAoIdG9waWNfaWQYASABKAwSEQoJcGFydGl0aW9uGAIgASgNEg4KBndlaWdodBgDIAEoASJcCg9QYXJ0aXRpb25MZWFkZXISEAoIdG9waWNfaWQYASABKAwSEQoJcGFydGl0aW9uGAIgASgNEg4KBmxlYWRlchgDIAEoDRIUCgxsZWFkZXJfZXBvY2gYBCABKAUiPAoXQnJva2VySGVhcnRiZWF0UmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvciLSAQoVUmVwb3J0UmVwbGljYXNSZXF1ZXN0EhEKCWJyb2tlcl9pZBgBIAEoDRITCgtpbmNhcm5hdGlvbhgCIAEoAxI2Cgljb21taXR0ZWQYAyADKAsyIy5mbG90aWxsYS52MS5Db21taXR0ZWRDb25maWd1cmF0aW9uEioKBmZhaWxlZBgEIAMoCzIaLmZsb3RpbGxhLnYxLkZhaWxlZFJlcGxpY2ESLQoHbGFnZ2luZxgFIAMoCzIcLmZsb3RpbGxhLnYxLkxhZ2dpbmdSZXBsaWNhcyJdCg9MYWdnaW5nUmVwbGljYXMSEAoIdG9waWNfaWQYASABKAwSEQoJcGFydGl0aW9uGAIgASgNEhQKDGxlYWRlcl9lcG9jaBgDIAEoBRIPCgdicm9rZXJzGAQgAygNIqYBChZDb21taXR0ZWRDb25maWd1cmF0aW9uEhAKCHRvcGljX2lkGAEgASgMEhEKCXBhcnRpdGlvbhgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSDQoFaW5kZXgYBCABKAMSFAoMdGFyZ2V0X2Vwb2NoGAUgASgDEiwKBnZvdGVycxgGIAMoCzIcLmZsb3RpbGxhLnYxLlJlcGxpY2FJZGVudGl0eSJOCg9SZXBsaWNhSWRlbnRpdHkSEgoKcmVwbGljYV9pZBgBIAEoAxIRCglicm9rZXJfaWQYAiABKA0SFAoMZGlyZWN0b3J5X2lkGAMgASgJIlwKDUZhaWxlZFJlcGxpY2ESEAoIdG9waWNfaWQYASABKAwSEQoJcGFydGl0aW9uGAIgASgNEhIKCnJlcGxpY2FfaWQYAyABKAMSEgoKZ2VuZXJhdGlvbhgEIAEoDSJTChZSZXBvcnRSZXBsaWNhc1Jlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISFgoObWV0YWRhdGFfaW5kZXgYAiABKAMiFwoVRGVzY3JpYmVRdW9ydW1SZXF1ZXN0ItIBChZEZXNjcmliZVF1b3J1bVJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISDgoGbGVhZGVyGAIgASgNEhQKDGxlYWRlcl9lcG9jaBgDIAEoAxIWCg5oaWdoX3dhdGVybWFyaxgEIAEoAxIpCgZ2b3RlcnMYBSADKAsyGS5mbG90aWxsYS52MS5RdW9ydW1NZW1iZXISLAoJb2JzZXJ2ZXJzGAYgAygLMhkuZmxvdGlsbGEudjEuUXVvcnVtTWVtYmVyIoEBCgxRdW9ydW1NZW1iZXISEQoJYnJva2VyX2lkGAEgASgNEhQKDGRpcmVjdG9yeV9pZBgCIAEoCRIWCg5sb2dfZW5kX29mZnNldBgDIAEoAxIVCg1sYXN0X2ZldGNoX21zGAQgASgDEhkKEWxhc3RfY2F1Z2h0X3VwX21zGAUgASgDIm0KFUZvbGxvd01ldGFkYXRhUmVxdWVzdBISCgpmcm9tX2luZGV4GAEgASgDEhEKCWJyb2tlcl9pZBgCIAEoDRIZChFxdW9ydW1fZ2VuZXJhdGlvbhgDIAEoDRISCgpjbHVzdGVyX2lkGAQgASgJIpsBChZGb2xsb3dNZXRhZGF0YVJlc3BvbnNlEisKB2VudHJpZXMYASADKAsyGi5mbG90aWxsYS52MS5NZXRhZGF0YUVudHJ5EhQKDGNvbW1pdF9pbmRleBgCIAEoAxISCgpjaGVja3BvaW50GAMgASgMEhgKEGNoZWNrcG9pbnRfaW5kZXgYBCABKAMSEAoIZGl2ZXJnZWQYBSABKAgiLwoNTWV0YWRhdGFFbnRyeRINCgVpbmRleBgBIAEoAxIPCgdwYXlsb2FkGAIgASgMMtgDCgpDb250cm9sbGVyElkKDlJlZ2lzdGVyQnJva2VyEiIuZmxvdGlsbGEudjEuUmVnaXN0ZXJCcm9rZXJSZXF1ZXN0GiMuZmxvdGlsbGEudjEuUmVnaXN0ZXJCcm9rZXJSZXNwb25zZRJcCg9Ccm9rZXJIZWFydGJlYXQSIy5mbG90aWxsYS52MS5Ccm9rZXJIZWFydGJlYXRSZXF1ZXN0GiQuZmxvdGlsbGEudjEuQnJva2VySGVhcnRiZWF0UmVzcG9uc2USWQoOUmVwb3J0UmVwbGljYXMSIi5mbG90aWxsYS52MS5SZXBvcnRSZXBsaWNhc1JlcXVlc3QaIy5mbG90aWxsYS52MS5SZXBvcnRSZXBsaWNhc1Jlc3BvbnNlElkKDkRlc2NyaWJlUXVvcnVtEiIuZmxvdGlsbGEudjEuRGVzY3JpYmVRdW9ydW1SZXF1ZXN0GiMuZmxvdGlsbGEudjEuRGVzY3JpYmVRdW9ydW1SZXNwb25zZRJbCg5Gb2xsb3dNZXRhZGF0YRIiLmZsb3RpbGxhLnYxLkZvbGxvd01ldGFkYXRhUmVxdWVzdBojLmZsb3RpbGxhLnYxLkZvbGxvd01ldGFkYXRhUmVzcG9uc2UwAWIGcHJvdG8z", [file_flotilla_v1_common]);
+  fileDesc("ChxmbG90aWxsYS92MS9jb250cm9sbGVyLnByb3RvEgtmbG90aWxsYS52MSKcAgoVUmVnaXN0ZXJCcm9rZXJSZXF1ZXN0EhEKCWJyb2tlcl9pZBgBIAEoDRIUCgxkaXJlY3RvcnlfaWQYAiABKAkSEwoLaW5jYXJuYXRpb24YAyABKAMSDAoEcmFjaxgEIAEoCRIvCglsaXN0ZW5lcnMYBSADKAsyHC5mbG90aWxsYS52MS5MaXN0ZW5lckFkZHJlc3MSFAoMcGVlcl9hZGRyZXNzGAYgASgJEisKCGZlYXR1cmVzGAcgAygLMhkuZmxvdGlsbGEudjEuRmVhdHVyZVJhbmdlEg0KBXJvbGVzGAggAygJEhIKCmNsdXN0ZXJfaWQYCSABKAkSDwoHbWFjaGluZRgKIAEoCRIPCgdlYXJsaWVyGAsgAygDIjAKD0xpc3RlbmVyQWRkcmVzcxIMCgRuYW1lGAEgASgJEg8KB2FkZHJlc3MYAiABKAkiQgoMRmVhdHVyZVJhbmdlEgwKBG5hbWUYASABKAkSEQoJbWluX2xldmVsGAIgASgNEhEKCW1heF9sZXZlbBgDIAEoDSI7ChZSZWdpc3RlckJyb2tlclJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3IimgIKFkJyb2tlckhlYXJ0YmVhdFJlcXVlc3QSEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEi0KB2xlYWRlcnMYAyADKAsyHC5mbG90aWxsYS52MS5QYXJ0aXRpb25MZWFkZXISEAoIc3RvcHBpbmcYBCABKAgSFgoObWV0YWRhdGFfaW5kZXgYBSABKAMSGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBiABKA0SJQoEbG9hZBgHIAEoCzIXLmZsb3RpbGxhLnYxLkxlYWRlckxvYWQSFAoMbWF4X3JlcGxpY2FzGAggASgNEicKBXVzYWdlGAkgASgLMhguZmxvdGlsbGEudjEuVXNhZ2VSZXBvcnQiXQoLVXNhZ2VSZXBvcnQSJQoEZGlzaxgBIAEoCzIXLmZsb3RpbGxhLnYxLkRpc2tSZXBvcnQSJwoGdG9waWNzGAIgAygLMhcuZmxvdGlsbGEudjEuVG9waWNVc2FnZSJkCgpEaXNrUmVwb3J0Eg4KBmRldmljZRgBIAEoCRISCgpmcmVlX2J5dGVzGAIgASgBEhcKD3dhdGVybWFya19ieXRlcxgDIAEoARIZChFyZWNsYWltYWJsZV9ieXRlcxgEIAEoASJWCgpUb3BpY1VzYWdlEhAKCHRvcGljX2lkGAEgASgMEhIKCnBhcnRpdGlvbnMYAiADKA0SDQoFYnl0ZXMYAyADKAESEwoLZW5kX29mZnNldHMYBCADKAEiYAoKTGVhZGVyTG9hZBIOCgZ3ZWlnaHQYASABKAESEgoKcGFydGl0aW9ucxgCIAEoDRIuCghoZWF2aWVzdBgDIAMoCzIcLmZsb3RpbGxhLnYxLlBhcnRpdGlvbldlaWdodCJGCg9QYXJ0aXRpb25XZWlnaHQSEAoIdG9waWNfaWQYASABKAwSEQoJcGFydGl0aW9uGAIgASgNEg4KBndlaWdodBgDIAEoASJcCg9QYXJ0aXRpb25MZWFkZXISEAoIdG9waWNfaWQYASABKAwSEQoJcGFydGl0aW9uGAIgASgNEg4KBmxlYWRlchgDIAEoDRIUCgxsZWFkZXJfZXBvY2gYBCABKAUiPAoXQnJva2VySGVhcnRiZWF0UmVzcG9uc2USIQoFZXJyb3IYASABKAsyEi5mbG90aWxsYS52MS5FcnJvciLSAQoVUmVwb3J0UmVwbGljYXNSZXF1ZXN0EhEKCWJyb2tlcl9pZBgBIAEoDRITCgtpbmNhcm5hdGlvbhgCIAEoAxI2Cgljb21taXR0ZWQYAyADKAsyIy5mbG90aWxsYS52MS5Db21taXR0ZWRDb25maWd1cmF0aW9uEioKBmZhaWxlZBgEIAMoCzIaLmZsb3RpbGxhLnYxLkZhaWxlZFJlcGxpY2ESLQoHbGFnZ2luZxgFIAMoCzIcLmZsb3RpbGxhLnYxLkxhZ2dpbmdSZXBsaWNhcyJdCg9MYWdnaW5nUmVwbGljYXMSEAoIdG9waWNfaWQYASABKAwSEQoJcGFydGl0aW9uGAIgASgNEhQKDGxlYWRlcl9lcG9jaBgDIAEoBRIPCgdicm9rZXJzGAQgAygNIqYBChZDb21taXR0ZWRDb25maWd1cmF0aW9uEhAKCHRvcGljX2lkGAEgASgMEhEKCXBhcnRpdGlvbhgCIAEoDRIUCgxsZWFkZXJfZXBvY2gYAyABKAUSDQoFaW5kZXgYBCABKAMSFAoMdGFyZ2V0X2Vwb2NoGAUgASgDEiwKBnZvdGVycxgGIAMoCzIcLmZsb3RpbGxhLnYxLlJlcGxpY2FJZGVudGl0eSJOCg9SZXBsaWNhSWRlbnRpdHkSEgoKcmVwbGljYV9pZBgBIAEoAxIRCglicm9rZXJfaWQYAiABKA0SFAoMZGlyZWN0b3J5X2lkGAMgASgJIlwKDUZhaWxlZFJlcGxpY2ESEAoIdG9waWNfaWQYASABKAwSEQoJcGFydGl0aW9uGAIgASgNEhIKCnJlcGxpY2FfaWQYAyABKAMSEgoKZ2VuZXJhdGlvbhgEIAEoDSJTChZSZXBvcnRSZXBsaWNhc1Jlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISFgoObWV0YWRhdGFfaW5kZXgYAiABKAMiFwoVRGVzY3JpYmVRdW9ydW1SZXF1ZXN0ItIBChZEZXNjcmliZVF1b3J1bVJlc3BvbnNlEiEKBWVycm9yGAEgASgLMhIuZmxvdGlsbGEudjEuRXJyb3ISDgoGbGVhZGVyGAIgASgNEhQKDGxlYWRlcl9lcG9jaBgDIAEoAxIWCg5oaWdoX3dhdGVybWFyaxgEIAEoAxIpCgZ2b3RlcnMYBSADKAsyGS5mbG90aWxsYS52MS5RdW9ydW1NZW1iZXISLAoJb2JzZXJ2ZXJzGAYgAygLMhkuZmxvdGlsbGEudjEuUXVvcnVtTWVtYmVyIoEBCgxRdW9ydW1NZW1iZXISEQoJYnJva2VyX2lkGAEgASgNEhQKDGRpcmVjdG9yeV9pZBgCIAEoCRIWCg5sb2dfZW5kX29mZnNldBgDIAEoAxIVCg1sYXN0X2ZldGNoX21zGAQgASgDEhkKEWxhc3RfY2F1Z2h0X3VwX21zGAUgASgDIm0KFUZvbGxvd01ldGFkYXRhUmVxdWVzdBISCgpmcm9tX2luZGV4GAEgASgDEhEKCWJyb2tlcl9pZBgCIAEoDRIZChFxdW9ydW1fZ2VuZXJhdGlvbhgDIAEoDRISCgpjbHVzdGVyX2lkGAQgASgJIpsBChZGb2xsb3dNZXRhZGF0YVJlc3BvbnNlEisKB2VudHJpZXMYASADKAsyGi5mbG90aWxsYS52MS5NZXRhZGF0YUVudHJ5EhQKDGNvbW1pdF9pbmRleBgCIAEoAxISCgpjaGVja3BvaW50GAMgASgMEhgKEGNoZWNrcG9pbnRfaW5kZXgYBCABKAMSEAoIZGl2ZXJnZWQYBSABKAgiLwoNTWV0YWRhdGFFbnRyeRINCgVpbmRleBgBIAEoAxIPCgdwYXlsb2FkGAIgASgMMtgDCgpDb250cm9sbGVyElkKDlJlZ2lzdGVyQnJva2VyEiIuZmxvdGlsbGEudjEuUmVnaXN0ZXJCcm9rZXJSZXF1ZXN0GiMuZmxvdGlsbGEudjEuUmVnaXN0ZXJCcm9rZXJSZXNwb25zZRJcCg9Ccm9rZXJIZWFydGJlYXQSIy5mbG90aWxsYS52MS5Ccm9rZXJIZWFydGJlYXRSZXF1ZXN0GiQuZmxvdGlsbGEudjEuQnJva2VySGVhcnRiZWF0UmVzcG9uc2USWQoOUmVwb3J0UmVwbGljYXMSIi5mbG90aWxsYS52MS5SZXBvcnRSZXBsaWNhc1JlcXVlc3QaIy5mbG90aWxsYS52MS5SZXBvcnRSZXBsaWNhc1Jlc3BvbnNlElkKDkRlc2NyaWJlUXVvcnVtEiIuZmxvdGlsbGEudjEuRGVzY3JpYmVRdW9ydW1SZXF1ZXN0GiMuZmxvdGlsbGEudjEuRGVzY3JpYmVRdW9ydW1SZXNwb25zZRJbCg5Gb2xsb3dNZXRhZGF0YRIiLmZsb3RpbGxhLnYxLkZvbGxvd01ldGFkYXRhUmVxdWVzdBojLmZsb3RpbGxhLnYxLkZvbGxvd01ldGFkYXRhUmVzcG9uc2UwAWIGcHJvdG8z", [file_flotilla_v1_common]);
 
 /**
  * @generated from message flotilla.v1.RegisterBrokerRequest
@@ -206,6 +206,20 @@ export type BrokerHeartbeatRequest = Message<"flotilla.v1.BrokerHeartbeatRequest
    * @generated from field: flotilla.v1.LeaderLoad load = 7;
    */
   load?: LeaderLoad | undefined;
+
+  /**
+   * flotilla.broker.replicas.max. 0: not reported, and the broker sends no usage either.
+   *
+   * @generated from field: uint32 max_replicas = 8;
+   */
+  maxReplicas: number;
+
+  /**
+   * Only some heartbeats include it.
+   *
+   * @generated from field: flotilla.v1.UsageReport usage = 9;
+   */
+  usage?: UsageReport | undefined;
 };
 
 /**
@@ -214,6 +228,104 @@ export type BrokerHeartbeatRequest = Message<"flotilla.v1.BrokerHeartbeatRequest
  */
 export const BrokerHeartbeatRequestSchema: GenMessage<BrokerHeartbeatRequest> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_controller, 4);
+
+/**
+ * A broker's disk and all its open replicas, for the balancer.
+ *
+ * @generated from message flotilla.v1.UsageReport
+ */
+export type UsageReport = Message<"flotilla.v1.UsageReport"> & {
+  /**
+   * Unset if the broker could not measure it.
+   *
+   * @generated from field: flotilla.v1.DiskReport disk = 1;
+   */
+  disk?: DiskReport | undefined;
+
+  /**
+   * @generated from field: repeated flotilla.v1.TopicUsage topics = 2;
+   */
+  topics: TopicUsage[];
+};
+
+/**
+ * Describes the message flotilla.v1.UsageReport.
+ * Use `create(UsageReportSchema)` to create a new message.
+ */
+export const UsageReportSchema: GenMessage<UsageReport> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_controller, 5);
+
+/**
+ * @generated from message flotilla.v1.DiskReport
+ */
+export type DiskReport = Message<"flotilla.v1.DiskReport"> & {
+  /**
+   * Identifies the file system on the broker's machine. Empty: not known.
+   *
+   * @generated from field: string device = 1;
+   */
+  device: string;
+
+  /**
+   * @generated from field: double free_bytes = 2;
+   */
+  freeBytes: number;
+
+  /**
+   * The broker refuses records when less than this is free.
+   *
+   * @generated from field: double watermark_bytes = 3;
+   */
+  watermarkBytes: number;
+
+  /**
+   * The size of removed replicas that will be purged soon.
+   *
+   * @generated from field: double reclaimable_bytes = 4;
+   */
+  reclaimableBytes: number;
+};
+
+/**
+ * Describes the message flotilla.v1.DiskReport.
+ * Use `create(DiskReportSchema)` to create a new message.
+ */
+export const DiskReportSchema: GenMessage<DiskReport> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_controller, 6);
+
+/**
+ * A broker's replicas of one topic. The three lists have one item for each replica.
+ *
+ * @generated from message flotilla.v1.TopicUsage
+ */
+export type TopicUsage = Message<"flotilla.v1.TopicUsage"> & {
+  /**
+   * @generated from field: bytes topic_id = 1;
+   */
+  topicId: Uint8Array;
+
+  /**
+   * @generated from field: repeated uint32 partitions = 2;
+   */
+  partitions: number[];
+
+  /**
+   * @generated from field: repeated double bytes = 3;
+   */
+  bytes: number[];
+
+  /**
+   * @generated from field: repeated double end_offsets = 4;
+   */
+  endOffsets: number[];
+};
+
+/**
+ * Describes the message flotilla.v1.TopicUsage.
+ * Use `create(TopicUsageSchema)` to create a new message.
+ */
+export const TopicUsageSchema: GenMessage<TopicUsage> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_controller, 7);
 
 /**
  * The cost of a broker's leaderships. A weight is bytes per second, in and out, plus a fixed cost per request
@@ -247,7 +359,7 @@ export type LeaderLoad = Message<"flotilla.v1.LeaderLoad"> & {
  * Use `create(LeaderLoadSchema)` to create a new message.
  */
 export const LeaderLoadSchema: GenMessage<LeaderLoad> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 5);
+  messageDesc(file_flotilla_v1_controller, 8);
 
 /**
  * @generated from message flotilla.v1.PartitionWeight
@@ -274,7 +386,7 @@ export type PartitionWeight = Message<"flotilla.v1.PartitionWeight"> & {
  * Use `create(PartitionWeightSchema)` to create a new message.
  */
 export const PartitionWeightSchema: GenMessage<PartitionWeight> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 6);
+  messageDesc(file_flotilla_v1_controller, 9);
 
 /**
  * @generated from message flotilla.v1.PartitionLeader
@@ -306,7 +418,7 @@ export type PartitionLeader = Message<"flotilla.v1.PartitionLeader"> & {
  * Use `create(PartitionLeaderSchema)` to create a new message.
  */
 export const PartitionLeaderSchema: GenMessage<PartitionLeader> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 7);
+  messageDesc(file_flotilla_v1_controller, 10);
 
 /**
  * @generated from message flotilla.v1.BrokerHeartbeatResponse
@@ -323,7 +435,7 @@ export type BrokerHeartbeatResponse = Message<"flotilla.v1.BrokerHeartbeatRespon
  * Use `create(BrokerHeartbeatResponseSchema)` to create a new message.
  */
 export const BrokerHeartbeatResponseSchema: GenMessage<BrokerHeartbeatResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 8);
+  messageDesc(file_flotilla_v1_controller, 11);
 
 /**
  * @generated from message flotilla.v1.ReportReplicasRequest
@@ -362,7 +474,7 @@ export type ReportReplicasRequest = Message<"flotilla.v1.ReportReplicasRequest">
  * Use `create(ReportReplicasRequestSchema)` to create a new message.
  */
 export const ReportReplicasRequestSchema: GenMessage<ReportReplicasRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 9);
+  messageDesc(file_flotilla_v1_controller, 12);
 
 /**
  * The replicas of a partition that are not in sync, as its leader sees them.
@@ -398,7 +510,7 @@ export type LaggingReplicas = Message<"flotilla.v1.LaggingReplicas"> & {
  * Use `create(LaggingReplicasSchema)` to create a new message.
  */
 export const LaggingReplicasSchema: GenMessage<LaggingReplicas> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 10);
+  messageDesc(file_flotilla_v1_controller, 13);
 
 /**
  * A configuration that is not joint and has no learners.
@@ -448,7 +560,7 @@ export type CommittedConfiguration = Message<"flotilla.v1.CommittedConfiguration
  * Use `create(CommittedConfigurationSchema)` to create a new message.
  */
 export const CommittedConfigurationSchema: GenMessage<CommittedConfiguration> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 11);
+  messageDesc(file_flotilla_v1_controller, 14);
 
 /**
  * @generated from message flotilla.v1.ReplicaIdentity
@@ -475,7 +587,7 @@ export type ReplicaIdentity = Message<"flotilla.v1.ReplicaIdentity"> & {
  * Use `create(ReplicaIdentitySchema)` to create a new message.
  */
 export const ReplicaIdentitySchema: GenMessage<ReplicaIdentity> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 12);
+  messageDesc(file_flotilla_v1_controller, 15);
 
 /**
  * @generated from message flotilla.v1.FailedReplica
@@ -509,7 +621,7 @@ export type FailedReplica = Message<"flotilla.v1.FailedReplica"> & {
  * Use `create(FailedReplicaSchema)` to create a new message.
  */
 export const FailedReplicaSchema: GenMessage<FailedReplica> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 13);
+  messageDesc(file_flotilla_v1_controller, 16);
 
 /**
  * @generated from message flotilla.v1.ReportReplicasResponse
@@ -533,7 +645,7 @@ export type ReportReplicasResponse = Message<"flotilla.v1.ReportReplicasResponse
  * Use `create(ReportReplicasResponseSchema)` to create a new message.
  */
 export const ReportReplicasResponseSchema: GenMessage<ReportReplicasResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 14);
+  messageDesc(file_flotilla_v1_controller, 17);
 
 /**
  * @generated from message flotilla.v1.DescribeQuorumRequest
@@ -546,7 +658,7 @@ export type DescribeQuorumRequest = Message<"flotilla.v1.DescribeQuorumRequest">
  * Use `create(DescribeQuorumRequestSchema)` to create a new message.
  */
 export const DescribeQuorumRequestSchema: GenMessage<DescribeQuorumRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 15);
+  messageDesc(file_flotilla_v1_controller, 18);
 
 /**
  * @generated from message flotilla.v1.DescribeQuorumResponse
@@ -594,7 +706,7 @@ export type DescribeQuorumResponse = Message<"flotilla.v1.DescribeQuorumResponse
  * Use `create(DescribeQuorumResponseSchema)` to create a new message.
  */
 export const DescribeQuorumResponseSchema: GenMessage<DescribeQuorumResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 16);
+  messageDesc(file_flotilla_v1_controller, 19);
 
 /**
  * @generated from message flotilla.v1.QuorumMember
@@ -639,7 +751,7 @@ export type QuorumMember = Message<"flotilla.v1.QuorumMember"> & {
  * Use `create(QuorumMemberSchema)` to create a new message.
  */
 export const QuorumMemberSchema: GenMessage<QuorumMember> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 17);
+  messageDesc(file_flotilla_v1_controller, 20);
 
 /**
  * @generated from message flotilla.v1.FollowMetadataRequest
@@ -677,7 +789,7 @@ export type FollowMetadataRequest = Message<"flotilla.v1.FollowMetadataRequest">
  * Use `create(FollowMetadataRequestSchema)` to create a new message.
  */
 export const FollowMetadataRequestSchema: GenMessage<FollowMetadataRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 18);
+  messageDesc(file_flotilla_v1_controller, 21);
 
 /**
  * @generated from message flotilla.v1.FollowMetadataResponse
@@ -718,7 +830,7 @@ export type FollowMetadataResponse = Message<"flotilla.v1.FollowMetadataResponse
  * Use `create(FollowMetadataResponseSchema)` to create a new message.
  */
 export const FollowMetadataResponseSchema: GenMessage<FollowMetadataResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 19);
+  messageDesc(file_flotilla_v1_controller, 22);
 
 /**
  * @generated from message flotilla.v1.MetadataEntry
@@ -743,7 +855,7 @@ export type MetadataEntry = Message<"flotilla.v1.MetadataEntry"> & {
  * Use `create(MetadataEntrySchema)` to create a new message.
  */
 export const MetadataEntrySchema: GenMessage<MetadataEntry> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_controller, 20);
+  messageDesc(file_flotilla_v1_controller, 23);
 
 /**
  * Calls from brokers to the metadata quorum.

@@ -1,6 +1,8 @@
 /** All admin endpoints. */
+
 import type { Endpoint } from '../endpoint.ts';
 import { accessEndpoints } from './access.ts';
+import { balancerEndpoints } from './balancer.ts';
 import { clusterEndpoints } from './cluster.ts';
 import { configEndpoints } from './configs.ts';
 import { definitionEndpoints } from './definitions.ts';
@@ -24,6 +26,7 @@ export const adminEndpoints: readonly Endpoint[] = [
   ...clusterEndpoints,
   ...flowEndpoints,
   ...replicaEndpoints,
+  ...balancerEndpoints,
   ...recoveryEndpoints,
   ...raftEndpoints,
   ...accessEndpoints,

@@ -1,14 +1,16 @@
 /** Partition leadership and replica placement: transfers, reassignments and their plans. */
 import * as v from 'valibot';
-import { balanceInput, brokerLoads, evacuationInput } from '../../../admin/balance.ts';
+import { balanceInput, brokerLoads, evacuationInput, keepsPin } from '../../../admin/balance.ts';
 import { type Layout, readLayout } from '../../../admin/layout.ts';
 import { preferredTransfers, transferAll } from '../../../admin/preferred-leaders.ts';
 import { moveStatuses, movesAway, reassignmentProgress } from '../../../admin/reassignment-progress.ts';
 import { FlotillaError } from '../../../base/errors.ts';
+import { moveReasons } from '../../../base/move-reasons.ts';
 import type { Admin } from '../../../client/index.ts';
 import { MIN_LOAD } from '../../../controller/leader-spread.ts';
+import { planBalance, planEvacuation } from '../../../controller/planner/plans.ts';
+import type { PlannedMove } from '../../../controller/planner/types.ts';
 import { MAX_REASSIGNMENTS } from '../../../controller/reassignment.ts';
-import { type BalanceMove, planBalance } from '../../../controller/replica-balance.ts';
 import { endpoint } from '../endpoint.ts';
 import * as s from './shapes.ts';
 
@@ -23,6 +25,7 @@ const reassignment = v.strictObject({
   ...partition,
   topicId: s.topicId,
   brokers: s.noted(brokerIds, 'The brokers for its replicas, the preferred leader first.'),
+  pin: s.noted(v.optional(v.boolean()), 'Keeps the balancer from moving the partition again. Default: true.'),
 });
 
 const newReplica = {
@@ -31,11 +34,17 @@ const newReplica = {
   behind: s.noted(s.maybeNumber, 'Entries.'),
 };
 const status = v.picklist(moveStatuses);
-const ongoing = v.object({ ...partition, topicId: v.string(), replicas: s.numbers, target: s.numbers });
+export const ongoingReassignment = v.object({
+  ...partition,
+  topicId: v.string(),
+  replicas: s.numbers,
+  target: s.numbers,
+  reason: s.noted(v.optional(v.picklist(moveReasons)), 'Why the balancer moves it. Absent if the balancer did not start the move.'),
+});
 export const reassignmentList = v.object({
   partitions: v.array(
     v.object({
-      ...ongoing.entries,
+      ...ongoingReassignment.entries,
       bytes: s.maybeNumber,
       addingReplicas: v.array(v.object({ ...newReplica, status })),
       status,
@@ -84,12 +93,16 @@ async function layoutToPlan(admin: Admin, topics: readonly string[] | undefined,
   );
 }
 
-function planJson(layout: Layout, moves: readonly BalanceMove[]) {
+/** `unpins` tells which moves leave their partition to the balancer. */
+function planJson(layout: Layout, moves: readonly PlannedMove[], unpins: (move: PlannedMove) => boolean) {
   const ids = new Map(layout.partitions.map(({ topic, topicId }) => [topic, topicId]));
   return {
     brokers: brokerLoads(layout, moves),
     moves: moves.map(({ topic, partition, replicas: from, target: to, bytes }) => ({ topic, partition, from, to, bytes })),
-    partitions: moves.map(({ topic, partition, target: brokers }) => ({ topic, topicId: ids.get(topic), partition, brokers })),
+    partitions: moves.map((move) => {
+      const { topic, partition, target: brokers } = move;
+      return { topic, topicId: ids.get(topic), partition, brokers, ...(unpins(move) && { pin: false }) };
+    }),
   };
 }
 
@@ -167,7 +180,7 @@ export const replicaEndpoints = [
     response: replicaPlan,
     handle: async ({ client, input, signal }) => {
       const layout = await layoutToPlan(client.admin, input.topic, signal);
-      return planJson(layout, planBalance(...evacuationInput(layout, [...new Set(input.broker)]), { evacuate: true, byBytes: false }));
+      return planJson(layout, planEvacuation(...evacuationInput(layout, [...new Set(input.broker)])), () => false);
     },
   }),
   endpoint({
@@ -183,7 +196,8 @@ export const replicaEndpoints = [
     response: replicaPlan,
     handle: async ({ client, input, signal }) => {
       const layout = await layoutToPlan(client.admin, input.topic, signal);
-      return planJson(layout, planBalance(...balanceInput(layout, input.broker, MIN_LOAD)));
+      const { moves } = planBalance(...balanceInput(layout, input.broker, MIN_LOAD));
+      return planJson(layout, moves, (move) => !keepsPin(move));
     },
   }),
 ];

@@ -1,7 +1,9 @@
 /** The feeds that repeat a query periodically. */
+
 import * as v from 'valibot';
 import { reassignmentProgress } from '../../../admin/reassignment-progress.ts';
 import type { Admin } from '../../../client/index.ts';
+import { balancerStatusOf } from '../admin/balancer.ts';
 import { healthOf } from '../admin/health.ts';
 import { raftGroupJson } from '../admin/raft.ts';
 import { activity, ratesOf } from './activity.ts';
@@ -20,6 +22,7 @@ const health = adminSource('health', healthOf);
 const findings = adminSource('findings', async (admin, call) => ({ findings: await admin.flows.findings(call) }));
 const flows = adminSource('flows', (admin, call) => admin.flows.describe(call));
 const moves = adminSource('reassignments', async (admin, call) => ({ partitions: await reassignmentProgress(admin, call) }));
+const balancer = adminSource('balancer', balancerStatusOf);
 const transactions = adminSource('transactions', (admin, call) => admin.listTransactions({ ...call, openOnly: true }));
 const raft = (group: string) =>
   adminSource(`raft ${group}`, async (admin, call) => raftGroupJson(await admin.describeRaftGroup(group, call)));
@@ -35,5 +38,6 @@ export const clusterFeeds = [
   feed({ name: 'topic', input: { topic: name }, open: (request) => sampled(request, ratesOf(request.input.topic)) }),
   feed({ name: 'raft', input: { group: name }, open: (request) => sampled(request, raft(request.input.group)) }),
   feed({ name: 'reassignments', input: {}, open: (request) => sampled(request, moves) }),
+  feed({ name: 'balancer', input: {}, open: (request) => sampled(request, balancer) }),
   feed({ name: 'transactions', input: {}, open: (request) => sampled(request, transactions) }),
 ];

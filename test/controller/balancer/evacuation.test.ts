@@ -1,14 +1,16 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { BrokerId } from '../../src/base/ids.ts';
-import { brokerStateRecords } from '../../src/controller/broker-state.ts';
-import { evacuate, leavingBrokers, MOVES_AT_A_TIME, removals } from '../../src/controller/evacuation.ts';
-import { reassignRecords, reportRecords, wantedReplicas } from '../../src/controller/reassignment.ts';
-import { isHealthy, replaceLost } from '../../src/controller/repair.ts';
-import { type BrokerState, namedReplicas, type PartitionImage } from '../../src/metadata/image.ts';
-import { brokerRecord, replica } from '../metadata/arbitrary.ts';
-import { refusalOf } from '../refusal.ts';
-import { Quorum, topic, topicId } from './quorum.ts';
+import type { BrokerId } from '../../../src/base/ids.ts';
+import { removalRecords } from '../../../src/controller/balancer/move-records.ts';
+import { REPAIRS_AT_A_TIME } from '../../../src/controller/balancer/review.ts';
+import { brokerStateRecords } from '../../../src/controller/broker-state.ts';
+import { reassignRecords, reportRecords, wantedReplicas } from '../../../src/controller/reassignment.ts';
+import { isHealthy } from '../../../src/controller/replica-health.ts';
+import { type BrokerState, namedReplicas, type PartitionImage } from '../../../src/metadata/image.ts';
+import { brokerRecord, replica } from '../../metadata/arbitrary.ts';
+import { refusalOf } from '../../refusal.ts';
+import { Quorum, topic, topicId } from '../quorum.ts';
+import { repairs } from './review.ts';
 
 const id = (brokerId: number) => brokerId as BrokerId;
 
@@ -29,16 +31,13 @@ class Fleet extends Quorum {
   }
 
   evacuate() {
-    const { records, stuck } = evacuate(
-      this.image,
-      leavingBrokers(this.image, (brokerId) => this.gone.has(brokerId)),
-    );
+    const { records, stuck } = repairs(this.image, (brokerId) => this.gone.has(brokerId));
     this.apply(records);
     return { moved: records.length, stuck };
   }
 
   remove(): number[] {
-    const records = removals(this.image);
+    const records = removalRecords(this.image);
     this.apply(records);
     return records.flatMap((record) => (record.type === 'removeBroker' ? [record.brokerId] : []));
   }
@@ -166,16 +165,16 @@ describe('decommissioning', () => {
   });
 
   test('limits concurrent moves of replicated partitions too, and moves nothing below the feature level', () => {
-    const fleet = new Fleet(Array.from({ length: MOVES_AT_A_TIME + 5 }, () => [0, 1, 2]));
+    const fleet = new Fleet(Array.from({ length: REPAIRS_AT_A_TIME + 5 }, () => [0, 1, 2]));
     fleet.change(1, 'decommissioning');
-    expect(evacuate({ ...fleet.image, featureLevel: 1 }, new Set([id(1)]))).toEqual({ records: [], stuck: 0 });
-    expect([fleet.evacuate().moved, fleet.evacuate().moved]).toEqual([MOVES_AT_A_TIME, 0]);
+    expect(repairs({ ...fleet.image, featureLevel: 1 })).toEqual({ records: [], stuck: 0 });
+    expect([fleet.evacuate().moved, fleet.evacuate().moved]).toEqual([REPAIRS_AT_A_TIME, 0]);
   });
 
   test('starts no more moves once it is cancelled, but lets running moves finish', () => {
-    const fleet = new Fleet(Array.from({ length: MOVES_AT_A_TIME + 5 }, () => [0]));
+    const fleet = new Fleet(Array.from({ length: REPAIRS_AT_A_TIME + 5 }, () => [0]));
     fleet.change(1, 'decommissioning');
-    expect(fleet.evacuate().moved).toBe(MOVES_AT_A_TIME);
+    expect(fleet.evacuate().moved).toBe(REPAIRS_AT_A_TIME);
     expect(fleet.evacuate().moved).toBe(0);
     fleet.reach(0);
     expect(fleet.evacuate().moved).toBe(1);
@@ -185,10 +184,10 @@ describe('decommissioning', () => {
   });
 
   test('starts further moves while earlier moves wait for a dead broker', () => {
-    const fleet = new Fleet(Array.from({ length: MOVES_AT_A_TIME + 5 }, () => [0]));
+    const fleet = new Fleet(Array.from({ length: REPAIRS_AT_A_TIME + 5 }, () => [0]));
     fleet.fence(2, 3, 5);
     fleet.change(1, 'decommissioning');
-    expect(fleet.evacuate().moved).toBe(MOVES_AT_A_TIME);
+    expect(fleet.evacuate().moved).toBe(REPAIRS_AT_A_TIME);
     fleet.fence(4);
     expect(fleet.evacuate()).toEqual({ moved: 0, stuck: 5 });
     fleet.unfence(5);
@@ -196,17 +195,17 @@ describe('decommissioning', () => {
   });
 
   test('starts further moves while replicated partitions wait for a dead broker', () => {
-    const fleet = new Fleet(Array.from({ length: MOVES_AT_A_TIME + 5 }, () => [0, 1, 2]));
+    const fleet = new Fleet(Array.from({ length: REPAIRS_AT_A_TIME + 5 }, () => [0, 1, 2]));
     fleet.fence(5);
     fleet.change(1, 'decommissioning');
-    expect(fleet.evacuate().moved).toBe(MOVES_AT_A_TIME);
+    expect(fleet.evacuate().moved).toBe(REPAIRS_AT_A_TIME);
     fleet.fence(4);
     fleet.unfence(5);
     expect(fleet.evacuate()).toEqual({ moved: 5, stuck: 0 });
   });
 
   test('prefers other racks, spreads replicas evenly, and first moves the partitions with the fewest replicas', () => {
-    const fleet = new Fleet(Array.from({ length: MOVES_AT_A_TIME + 2 }, (_, at) => (at === MOVES_AT_A_TIME + 1 ? [0, 1, 2] : [0, 1])));
+    const fleet = new Fleet(Array.from({ length: REPAIRS_AT_A_TIME + 2 }, (_, at) => (at === REPAIRS_AT_A_TIME + 1 ? [0, 1, 2] : [0, 1])));
     fleet.apply([brokerRecord(4, 1, 'rack-b'), brokerRecord(5, 1, 'rack-a'), brokerRecord(6, 1, 'rack-c')]);
     fleet.change(1, 'decommissioning');
     fleet.evacuate();
@@ -222,7 +221,6 @@ describe('decommissioning', () => {
     const fleet = new Fleet();
     fleet.change(1, 'decommissioning');
     fleet.wipe(1);
-    expect(replaceLost(fleet.image)).toEqual({ records: [], stuck: 0 });
     expect(fleet.evacuate().moved).toBe(1);
     expect(brokersOf(fleet.partition)).toEqual([4, 2, 3]);
   });
@@ -280,7 +278,7 @@ describe('a broker that is offline for too long', () => {
   });
 
   test('has its replicas of internal topics replaced first', () => {
-    const fleet = new Fleet(Array.from({ length: MOVES_AT_A_TIME }, () => [0, 1, 2]));
+    const fleet = new Fleet(Array.from({ length: REPAIRS_AT_A_TIME }, () => [0, 1, 2]));
     const { partitions: _, ...record } = fleet.image.topics.get(topicId)!;
     const disks = [1, 2, 3].map((brokerId) => ({
       brokerId: id(brokerId),
@@ -304,7 +302,7 @@ describe('a broker that is offline for too long', () => {
     ]);
     fleet.fence(3);
     fleet.gone.add(3);
-    expect(fleet.evacuate().moved).toBe(MOVES_AT_A_TIME);
+    expect(fleet.evacuate().moved).toBe(REPAIRS_AT_A_TIME);
     expect(fleet.image.topics.get(internal)!.partitions.every(({ target }) => target !== undefined)).toBe(true);
   });
 });
@@ -359,7 +357,9 @@ test('any sequence of events keeps one replica per broker, moves only with a maj
             expect(was.replicas.filter((replica) => isHealthy(image, was, replica)).length).toBeGreaterThan(was.replicas.length / 2);
             for (const { brokerId, replicaId } of now.target!.replicas) {
               if (wantedReplicas(was).some((replica) => replica.replicaId === replicaId)) continue;
-              expect(image.brokers.get(brokerId)).toMatchObject({ fenced: false, state: 'active' });
+              // A drained broker gets no further replicas, but it rebuilds those that it has lost.
+              const isRebuilt = brokersOf(was).includes(brokerId);
+              expect(image.brokers.get(brokerId)).toMatchObject({ fenced: false, ...(!isRebuilt && { state: 'active' }) });
             }
           });
         }
@@ -376,7 +376,6 @@ test('any sequence of events keeps one replica per broker, moves only with a maj
         if (state === 'draining') fleet.change(brokerId, 'active');
       }
       for (let round = 0; round < 10; round++) {
-        fleet.apply(replaceLost(fleet.image).records);
         fleet.evacuate();
         for (const { partition } of fleet.partitions) fleet.reach(partition);
         for (const { partition, leader, leaderEpoch } of fleet.partitions)

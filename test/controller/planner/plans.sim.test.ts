@@ -1,38 +1,37 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { BrokerId } from '../../src/base/ids.ts';
-import {
-  type BalanceBroker,
-  type BalanceMove,
-  type BalancePartition,
-  BYTES_BEGIN,
-  BYTES_END,
-  LOAD_BEGIN,
-  planBalance,
-  planLeaders,
-} from '../../src/controller/replica-balance.ts';
+import type { BrokerId } from '../../../src/base/ids.ts';
+import { runToEnd } from '../../../src/controller/planner/effort.ts';
+import { SWAP_GAP_TO_BEGIN, SWAP_GAP_TO_END } from '../../../src/controller/planner/even-disks.ts';
+import { LOAD_GAP_TO_BEGIN } from '../../../src/controller/planner/even-leaders.ts';
+import { planBalance, planEvacuation, planLeaders } from '../../../src/controller/planner/plans.ts';
+import type { PlannedMove, PlannerBroker, PlannerPartition } from '../../../src/controller/planner/types.ts';
+
+const balanceMoves = (all: readonly PlannerBroker[], partitions: readonly PlannerPartition[]) => planBalance(all, partitions).moves;
+const leaderMoves = (all: readonly PlannerBroker[], partitions: readonly PlannerPartition[], most: number) =>
+  runToEnd(planLeaders(all, partitions, most));
 
 const id = (number: number) => number as BrokerId;
 
-function brokers(racks: readonly (string | undefined)[]): BalanceBroker[] {
-  return racks.map((rack, at) => ({ brokerId: id(at + 1), rack, takes: true }));
+function brokers(racks: readonly (string | undefined)[]): PlannerBroker[] {
+  return racks.map((rack, at) => ({ brokerId: id(at + 1), rack, eligible: true }));
 }
 
-function partition(number: number, replicas: readonly number[], bytes = 0): BalancePartition {
+function partition(number: number, replicas: readonly number[], bytes = 0): PlannerPartition {
   return { topic: 't', partition: number, replicas: replicas.map(id), bytes };
 }
 
-function applied(partitions: readonly BalancePartition[], moves: readonly BalanceMove[]): BalancePartition[] {
+function applied(partitions: readonly PlannerPartition[], moves: readonly PlannedMove[]): PlannerPartition[] {
   const targets = new Map(moves.map(({ topic, partition: number, target }) => [`${topic}/${number}`, target]));
   return partitions.map((each) => ({ ...each, replicas: targets.get(`${each.topic}/${each.partition}`) ?? each.replicas }));
 }
 
 function sums(
-  all: readonly BalanceBroker[],
-  partitions: readonly BalancePartition[],
-  of: (partition: BalancePartition, at: number) => number,
+  all: readonly PlannerBroker[],
+  partitions: readonly PlannerPartition[],
+  of: (partition: PlannerPartition, at: number) => number,
 ): number[] {
-  const sum = new Map(all.filter(({ takes }) => takes).map(({ brokerId }) => [brokerId, 0]));
+  const sum = new Map(all.filter(({ eligible }) => eligible).map(({ brokerId }) => [brokerId, 0]));
   for (const each of partitions)
     each.replicas.forEach((brokerId, at) => {
       if (sum.has(brokerId)) sum.set(brokerId, sum.get(brokerId)! + of(each, at));
@@ -41,13 +40,13 @@ function sums(
 }
 
 const replicasOf = () => 1;
-const leadersOf = (_partition: BalancePartition, at: number) => (at === 0 ? 1 : 0);
+const leadersOf = (_partition: PlannerPartition, at: number) => (at === 0 ? 1 : 0);
 const spread = (values: readonly number[]) => Math.max(...values) - Math.min(...values);
 /** Returns the number of replicas that must be copied. */
-const copied = (moves: readonly BalanceMove[]) =>
+const copied = (moves: readonly PlannedMove[]) =>
   moves.reduce((sum, { replicas, target }) => sum + target.filter((brokerId) => !replicas.includes(brokerId)).length, 0);
 
-function racksOf(all: readonly BalanceBroker[], replicas: readonly BrokerId[]): number {
+function racksOf(all: readonly PlannerBroker[], replicas: readonly BrokerId[]): number {
   return new Set(replicas.map((brokerId) => all.find((broker) => broker.brokerId === brokerId)?.rack ?? brokerId)).size;
 }
 
@@ -78,7 +77,7 @@ describe('a replica balance plan', () => {
   test('never puts two replicas on one broker, never uses fewer racks, and balances the counts', () => {
     fc.assert(
       fc.property(cluster, ({ all, racked, partitions }) => {
-        const moves = planBalance(all, partitions);
+        const moves = balanceMoves(all, partitions);
         const then = applied(partitions, moves);
         for (const [at, { replicas }] of then.entries()) {
           const before = partitions[at]!.replicas;
@@ -110,7 +109,7 @@ describe('a replica balance plan', () => {
   test('puts each replica on its own rack if there are enough racks', () => {
     fc.assert(
       fc.property(cluster, ({ all, partitions }) => {
-        for (const { replicas } of applied(partitions, planBalance(all, partitions)))
+        for (const { replicas } of applied(partitions, balanceMoves(all, partitions)))
           expect(racksOf(all, replicas)).toBe(
             Math.min(
               replicas.length,
@@ -127,8 +126,8 @@ describe('a replica balance plan', () => {
   test('copies nothing in a cluster that it has already balanced', () => {
     fc.assert(
       fc.property(cluster, ({ all, partitions }) => {
-        const then = applied(partitions, planBalance(all, partitions));
-        expect(copied(planBalance(all, then))).toBe(0);
+        const then = applied(partitions, balanceMoves(all, partitions));
+        expect(copied(balanceMoves(all, then))).toBe(0);
       }),
       { numRuns: 300 },
     );
@@ -137,7 +136,7 @@ describe('a replica balance plan', () => {
   test('is deterministic', () => {
     fc.assert(
       fc.property(cluster, ({ all, partitions }) => {
-        expect(planBalance(all.toReversed(), partitions)).toEqual(planBalance(all, partitions));
+        expect(balanceMoves(all.toReversed(), partitions)).toEqual(balanceMoves(all, partitions));
       }),
     );
   });
@@ -150,7 +149,7 @@ describe('a replica balance plan', () => {
         const total = counts.reduce((sum, each) => sum + each, 0);
         const [low, larger] = [Math.floor(total / counts.length), total % counts.length];
         const least = counts.reduce((sum, each, at) => sum + Math.max(0, each - (at < larger ? low + 1 : low)), 0);
-        expect(copied(planBalance(free, partitions, { byBytes: false }))).toBe(least);
+        expect(copied(planEvacuation(free, partitions))).toBe(least);
       }),
       { numRuns: 300 },
     );
@@ -165,7 +164,7 @@ describe('a replica balance plan', () => {
         100 + (at % 7) * 10,
       ),
     );
-    const moves = planBalance(all, partitions);
+    const moves = balanceMoves(all, partitions);
     const then = applied(partitions, moves);
     expect(sums(all, then, replicasOf)).toEqual([45, 45, 45, 45]);
     expect(sums(all, then, leadersOf)).toEqual([15, 15, 15, 15]);
@@ -178,26 +177,31 @@ describe('a replica balance plan', () => {
     const all = brokers([undefined, undefined]);
     const large = Array.from({ length: 10 }, (_, at) => partition(at, [1], 1_000));
     const small = Array.from({ length: 10 }, (_, at) => partition(10 + at, [2], 10));
-    const then = applied([...large, ...small], planBalance(all, [...large, ...small]));
+    const then = applied([...large, ...small], balanceMoves(all, [...large, ...small]));
     expect(sums(all, then, replicasOf)).toEqual([10, 10]);
     expect(spread(sums(all, then, ({ bytes }) => bytes))).toBe(0);
-    const almost = [partition(0, [1], 1_000 + 1_000 * BYTES_BEGIN), partition(1, [2], 1_000), partition(2, [1], 0), partition(3, [2], 0)];
-    expect(planBalance(all, almost)).toEqual([]);
+    const almost = [
+      partition(0, [1], 1_000 + 1_000 * SWAP_GAP_TO_BEGIN),
+      partition(1, [2], 1_000),
+      partition(2, [1], 0),
+      partition(3, [2], 0),
+    ];
+    expect(balanceMoves(all, almost)).toEqual([]);
   });
 
   test('leaves fixed partitions and excluded brokers alone', () => {
-    const all = brokers([undefined, undefined, undefined]).map((broker) => ({ ...broker, takes: broker.brokerId !== 3 }));
+    const all = brokers([undefined, undefined, undefined]).map((broker) => ({ ...broker, eligible: broker.brokerId !== 3 }));
     const fixed = Array.from({ length: 4 }, (_, at) => ({ ...partition(at, [1]), fixed: true }));
     const dead = [partition(4, [3, 1]), partition(5, [3, 1])];
-    expect(planBalance(all, fixed)).toEqual([]);
-    const then = applied([...fixed, ...dead], planBalance(all, [...fixed, ...dead]));
+    expect(balanceMoves(all, fixed)).toEqual([]);
+    const then = applied([...fixed, ...dead], balanceMoves(all, [...fixed, ...dead]));
     expect(then.map(({ replicas }) => [...replicas].sort())).toEqual([[1], [1], [1], [1], [2, 3], [2, 3]]);
   });
 
   test('evacuates excluded brokers, and prefers unused racks', () => {
-    const all = brokers(['a', 'a', 'b', 'b', 'c']).map((broker) => ({ ...broker, takes: broker.brokerId !== 5 }));
+    const all = brokers(['a', 'a', 'b', 'b', 'c']).map((broker) => ({ ...broker, eligible: broker.brokerId !== 5 }));
     const partitions = [partition(0, [1, 5]), partition(1, [5, 3]), partition(2, [9, 1, 3])];
-    const then = applied(partitions, planBalance(all, partitions, { evacuate: true, byBytes: false }));
+    const then = applied(partitions, planEvacuation(all, partitions));
     for (const { replicas } of then) {
       for (const brokerId of replicas) expect([1, 2, 3, 4]).toContain(brokerId);
       expect(racksOf(all, replicas)).toBe(2);
@@ -209,10 +213,7 @@ describe('a replica balance plan', () => {
     const goesTo = (held: readonly (readonly number[])[], racks: readonly string[], others: readonly number[] = [], fixed = false) => {
       const own = held.flatMap((sizes, at) => sizes.map((bytes) => [at + 1, bytes] as const));
       const partitions = own.map(([brokerId, bytes], at) => partition(at, [brokerId], bytes));
-      const moves = planBalance(brokers(racks), [...partitions, { ...partition(99, [...others, 9]), fixed }], {
-        evacuate: true,
-        byBytes: false,
-      });
+      const moves = planEvacuation(brokers(racks), [...partitions, { ...partition(99, [...others, 9]), fixed }]);
       return moves.find(({ partition: number }) => number === 99)?.target.at(-1);
     };
 
@@ -222,10 +223,13 @@ describe('a replica balance plan', () => {
       ['is otherwise the broker with the fewest bytes', 3, [[5], [4], [3]], ['a', 'b', 'c']],
       ['is otherwise the broker with the lowest id', 1, [[5], [5], [5]], ['a', 'b', 'c']],
       ['is never a broker that already has a replica', 2, [[], [1, 1]], ['a', 'a'], [1]],
-      ['is none if all brokers have a replica', undefined, [[], []], ['a', 'b'], [1, 2]],
       ['is none if the partition is already moving', undefined, [[], []], ['a', 'b'], [], true],
     ])('%s: %s', (_what, to, ...cluster) => {
       expect(goesTo(...cluster)).toBe(to);
+    });
+
+    test('is none if all brokers have a replica, and the plan is refused', () => {
+      expect(() => goesTo([[], []], ['a', 'b'], [1, 2])).toThrow(/every available machine already has a replica/);
     });
   });
 
@@ -234,26 +238,26 @@ describe('a replica balance plan', () => {
     ['the smallest if bytes are ignored', false, 1],
   ])('among several movable replicas, picks %s', (_which, byBytes, size) => {
     const held = [5, 1, 9].map((bytes, at) => partition(at, [1], bytes));
-    expect(planBalance(brokers([undefined, undefined]), held, { byBytes })).toEqual([{ ...held[[5, 1, 9].indexOf(size)]!, target: [2] }]);
+    expect((byBytes ? balanceMoves : planEvacuation)(brokers([undefined, undefined]), held)).toMatchObject([{ bytes: size, target: [2] }]);
   });
 
   test('separates two replicas on one rack if another rack is free, and keeps the preferred leader', () => {
     const all = brokers(['a', 'a', 'b', 'b']);
     const busy = [partition(1, [3]), partition(2, [4])];
-    expect(planBalance(all, [partition(0, [1, 2]), partition(1, [3])], { byBytes: false })).toEqual([
-      { ...partition(0, [1, 2]), target: [1, 4] },
+    expect(planEvacuation(all, [partition(0, [1, 2]), partition(1, [3])])).toEqual([
+      { ...partition(0, [1, 2]), target: [1, 4], reason: 'spread' },
     ]);
-    expect(planBalance(all, [{ ...partition(0, [1, 2]), fixed: true }, ...busy])).toEqual([]);
-    const away = all.map((broker) => ({ ...broker, takes: broker.brokerId !== 2 }));
+    expect(balanceMoves(all, [{ ...partition(0, [1, 2]), fixed: true }, ...busy])).toEqual([]);
+    const away = all.map((broker) => ({ ...broker, eligible: broker.brokerId !== 2 }));
     // A broker that takes no part keeps its replica, so the other replica moves.
-    expect(planBalance(away, [partition(0, [1, 2])])[0]?.target).toEqual([3, 2]);
+    expect(balanceMoves(away, [partition(0, [1, 2])])[0]?.target).toEqual([3, 2]);
   });
 
   test('moves a replica via a third broker if the fullest broker has none to give to the emptiest', () => {
     // Broker 3 holds every partition that broker 1 holds.
     const held = [partition(0, [1, 3]), partition(1, [1, 3]), partition(2, [1, 3]), partition(3, [2]), partition(4, [2])];
     const all = brokers([undefined, undefined, undefined, undefined]);
-    const then = applied(held, planBalance(all, held, { byBytes: false }));
+    const then = applied(held, planEvacuation(all, held));
     expect(sums(all, then, replicasOf)).toEqual([2, 2, 2, 2]);
   });
 
@@ -263,15 +267,15 @@ describe('a replica balance plan', () => {
       fc.property(sizes, (held) => {
         const all = brokers(Array(4).fill(undefined));
         const before = held.map(([brokerId, bytes], at) => partition(at, [brokerId], bytes));
-        const counted = applied(before, planBalance(all, before, { byBytes: false }));
-        const then = applied(counted, planBalance(all, counted));
-        const bytesOf = (partitions: readonly BalancePartition[]) => sums(all, partitions, ({ bytes }) => bytes);
+        const counted = applied(before, planEvacuation(all, before));
+        const then = applied(counted, balanceMoves(all, counted));
+        const bytesOf = (partitions: readonly PlannerPartition[]) => sums(all, partitions, ({ bytes }) => bytes);
         const mean = bytesOf(before).reduce((sum, each) => sum + each, 0) / 4;
-        if (spread(bytesOf(counted)) <= BYTES_BEGIN * mean) {
+        if (spread(bytesOf(counted)) <= SWAP_GAP_TO_BEGIN * mean) {
           expect(then).toEqual(counted);
           return;
         }
-        if (spread(bytesOf(then)) <= BYTES_END * mean) return;
+        if (spread(bytesOf(then)) <= SWAP_GAP_TO_END * mean) return;
         for (const given of then) {
           for (const taken of then) {
             const [full, empty] = [given, taken].map(({ replicas }) => bytesOf(then)[replicas[0]! - 1]!) as [number, number];
@@ -286,7 +290,7 @@ describe('a replica balance plan', () => {
   test('handles hundreds of partitions quickly', () => {
     const all = brokers(Array.from({ length: 12 }, (_, at) => `r${at % 3}`));
     const partitions = Array.from({ length: 600 }, (_, at) => partition(at, [1, 2, 3], (at * 7919) % 1_000));
-    const then = applied(partitions, planBalance(all, partitions));
+    const then = applied(partitions, balanceMoves(all, partitions));
     expect(spread(sums(all, then, replicasOf))).toBeLessThanOrEqual(1);
   }, 20_000);
 });
@@ -298,18 +302,18 @@ describe('a preferred leader plan', () => {
     [2, 3, 1],
     [3, 1, 2],
   ];
-  const leadersLoad = ({ load = 0 }: BalancePartition, at: number) => (at === 0 ? load : 0);
+  const leadersLoad = ({ load = 0 }: PlannerPartition, at: number) => (at === 0 ? load : 0);
 
   test('balances counts first, then load, until no swap would halve the difference', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(fc.nat(2), fc.integer({ min: 0, max: 100 })), { minLength: 3, maxLength: 30 }), (led) => {
         const before = led.map(([order, load], at) => ({ ...partition(at, orders[order]!), load }));
-        const moves = planLeaders(all, before, 1_000);
+        const moves = leaderMoves(all, before, 1_000);
         expect(copied(moves)).toBe(0);
         const then = applied(before, moves);
         expect(spread(sums(all, then, leadersOf))).toBeLessThanOrEqual(1);
         const loads = sums(all, then, leadersLoad);
-        const least = (LOAD_BEGIN * loads.reduce((sum, each) => sum + each, 0)) / 3;
+        const least = (LOAD_GAP_TO_BEGIN * loads.reduce((sum, each) => sum + each, 0)) / 3;
         for (const given of then) {
           for (const taken of then) {
             const difference = loads[given.replicas[0]! - 1]! - loads[taken.replicas[0]! - 1]!;
@@ -324,29 +328,29 @@ describe('a preferred leader plan', () => {
 
   test('stops at the limit on changes, but completes a swap', () => {
     const uneven = Array.from({ length: 30 }, (_, at) => partition(at, orders[0]!));
-    expect([0, 1, 7, 100].map((most) => planLeaders(all, uneven, most).length)).toEqual([0, 1, 7, 20]);
+    expect([0, 1, 7, 100].map((most) => leaderMoves(all, uneven, most).length)).toEqual([0, 1, 7, 20]);
     const loaded = [100, 90, 0, 0].map((load, at) => ({ ...partition(at, orders[at < 2 ? 0 : 1]!), load }));
     // A swap counts as two changes.
-    expect(planLeaders(brokers([undefined, undefined]), loaded, 1)).toHaveLength(2);
+    expect(leaderMoves(brokers([undefined, undefined]), loaded, 1)).toHaveLength(2);
   });
 
   test('leaves fixed partitions and excluded brokers alone', () => {
     const fixed = Array.from({ length: 6 }, (_, at) => ({ ...partition(at, orders[0]!), fixed: at < 4 }));
-    expect(planLeaders(all, fixed, 100).map(({ partition: number }) => number)).toEqual([4, 5]);
-    const two = all.map((broker) => ({ ...broker, takes: broker.brokerId !== 3 }));
-    const moves = planLeaders(two, [...fixed.slice(4), { ...partition(6, orders[2]!) }], 100);
+    expect(leaderMoves(all, fixed, 100).map(({ partition: number }) => number)).toEqual([4, 5]);
+    const two = all.map((broker) => ({ ...broker, eligible: broker.brokerId !== 3 }));
+    const moves = leaderMoves(two, [...fixed.slice(4), { ...partition(6, orders[2]!) }], 100);
     expect(moves.map(({ partition: number, target }) => [number, target[0]])).toEqual([[4, 2]]);
   });
 
   test('changes nothing if all brokers are excluded', () => {
-    const nobody = all.map((broker) => ({ ...broker, takes: false }));
-    expect(planLeaders(nobody, [partition(0, [1])], 100)).toEqual([]);
-    expect(planBalance(nobody, [partition(0, [1], 5)], { evacuate: true })).toEqual([]);
+    const nobody = all.map((broker) => ({ ...broker, eligible: false }));
+    expect(leaderMoves(nobody, [partition(0, [1])], 100)).toEqual([]);
+    expect(balanceMoves(nobody, [partition(0, [1], 5)])).toEqual([]);
   });
 });
 
-test('a replica that must leave goes to the emptiest broker if every rack already has a replica of the partition', () => {
-  const all = brokers(['a', 'b', 'a', 'b', 'b', 'a']).map((broker) => ({ ...broker, takes: broker.brokerId !== 4 }));
-  const moves = planBalance(all, [partition(0, [3, 1, 5, 2]), partition(1, [6, 2, 1, 4])], { evacuate: true });
-  expect(moves.map(({ target }) => target)).toEqual([[6, 2, 1, 3]]);
+test('a replica that must leave keeps the racks even, if every rack already has a replica of the partition', () => {
+  const all = brokers(['a', 'b', 'a', 'b', 'b', 'a']).map((broker) => ({ ...broker, eligible: broker.brokerId !== 4 }));
+  const moves = planEvacuation(all, [partition(0, [3, 1, 5, 2]), partition(1, [6, 2, 1, 4])]);
+  expect(moves.map(({ target }) => target)).toEqual([[6, 2, 1, 5]]);
 });

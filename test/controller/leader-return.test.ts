@@ -9,7 +9,7 @@ import {
   settledBrokers,
   TRANSFER_DEADLINE_MS,
   TRANSFERS_PER_PASS,
-} from '../../src/controller/balance.ts';
+} from '../../src/controller/leader-return.ts';
 import { settled } from '../rsm/fakes.ts';
 import { Quorum, topicId } from './quorum.ts';
 

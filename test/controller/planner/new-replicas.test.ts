@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { BrokerId } from '../../src/base/ids.ts';
-import { type PlacementBroker, placeReplicas } from '../../src/controller/placement.ts';
+import type { BrokerId } from '../../../src/base/ids.ts';
+import { type PlacementBroker, placeReplicas } from '../../../src/controller/planner/new-replicas.ts';
 
 function brokers(racks: readonly (string | undefined)[]): PlacementBroker[] {
   return racks.map((rack, i) => ({ brokerId: (i + 1) as BrokerId, rack, replicas: 0, leaders: 0 }));

@@ -1,0 +1,101 @@
+/** What the balancer reports about itself (docs/adr/0054). The controller produces it, and health, the SDK and the console show it. */
+import type { MoveReason } from './move-reasons.ts';
+
+/** The broker setting that holds the {@link BalancerMode}. */
+export const BALANCER_MODE = 'flotilla.balancer.mode';
+
+export const balancerModes = ['full', 'repair', 'off'] as const;
+
+/**
+ * What the balancer does without being asked.
+ *
+ * - `repair`: restores lost replicas, spreads replicas over racks and machines, and relieves full disks.
+ * - `full`: also evens out the brokers.
+ * - `off`: moves replicas only off brokers that an operator decommissions.
+ */
+export type BalancerMode = (typeof balancerModes)[number];
+
+export const balancerStates = ['balanced', 'moving', 'waiting', 'blocked'] as const;
+
+/**
+ * - `moving`: replicas are being moved.
+ * - `blocked`: nothing is moving, and a move that the cluster's safety needs is not possible.
+ * - `waiting`: nothing is moving, and the balancer waits for something that usually ends by itself, such as a restart.
+ * - `balanced`: the balancer has nothing to do in its mode.
+ */
+export type BalancerState = (typeof balancerStates)[number];
+
+export const blockCauses = ['no-space', 'replica-limit', 'no-machine', 'broker-unavailable', 'no-majority', 'balancer-off'] as const;
+
+/**
+ * Why a move is not possible.
+ *
+ * - `no-space`: no suitable disk has room.
+ * - `replica-limit`: every suitable broker has reached `flotilla.broker.replicas.max`.
+ * - `no-machine`: every machine that takes replicas already has one of the partition.
+ * - `broker-unavailable`: the broker that should get the replica is down or drained.
+ * - `no-majority`: most of the partition's replicas are lost or down, so it cannot change its members.
+ * - `balancer-off`: the mode is `off`.
+ */
+export type BlockCause = (typeof blockCauses)[number];
+
+/** The moves that are needed for one reason, and are not possible for one cause. */
+export interface BlockedMoves {
+  readonly reason: MoveReason;
+  readonly cause: BlockCause;
+  /** The number of affected partitions. For `full-disk` it is the number of affected disks. */
+  readonly count: number;
+  /** The first affected partitions as TOPIC/PARTITION, at most 10. Empty for `full-disk`. */
+  readonly partitions: readonly string[];
+  /** The brokers that lack space, have reached their limit or are unavailable, by id. */
+  readonly brokers: readonly number[];
+  /** For `no-space`, the additional space that would unblock the moves. Otherwise empty. */
+  readonly needs: readonly SpaceNeed[];
+}
+
+/** Disk space that the cluster lacks in one rack. */
+export interface SpaceNeed {
+  /** Undefined for brokers without `broker.rack`. */
+  readonly rack: string | undefined;
+  /** The brokers whose disks are too small. */
+  readonly brokers: readonly number[];
+  readonly bytes: number;
+}
+
+/** A broker's disk as the balancer sees it, in bytes. Moves in progress count as finished. */
+export interface DiskUsage {
+  /** Equal for brokers that share a file system. They also share the other fields. */
+  readonly diskId: string;
+  /** What replicas can occupy before the broker refuses records. It excludes the watermark, and all files other than replicas. */
+  readonly capacityBytes: number;
+  /** What the replicas occupy. */
+  readonly usedBytes: number;
+  /** What can be written now before the broker refuses records. It is below the unused capacity until deleted replicas are purged. */
+  readonly freeBytes: number;
+}
+
+/** A broker that holds partitions, as the balancer sees it. */
+export interface BrokerCapacity {
+  readonly brokerId: number;
+  /** The number of replicas, once the moves in progress have finished. */
+  readonly replicas: number;
+  /** The broker's `flotilla.broker.replicas.max`. Undefined until the broker has reported it. */
+  readonly maxReplicas: number | undefined;
+  /** Undefined until the broker has reported it. A release below feature level 17 never does. */
+  readonly disk: DiskUsage | undefined;
+}
+
+/** The outcome of the balancer's last review of the cluster. */
+export interface BalancerReport {
+  readonly mode: BalancerMode;
+  /** True if no setting names the mode, so that it follows from how the cluster was formed. */
+  readonly isDefaultMode: boolean;
+  readonly state: BalancerState;
+  /** What some or all moves are waiting for, as a phrase such as "broker 3 to return". Undefined if they wait for nothing. */
+  readonly waitingFor: string | undefined;
+  readonly blocked: readonly BlockedMoves[];
+  /** The number of partitions whose placement an operator chose. */
+  readonly pinnedPartitions: number;
+  /** Sorted by id. */
+  readonly brokers: readonly BrokerCapacity[];
+}

@@ -1,0 +1,49 @@
+/** The settings of the balancer (docs/operations/balancing.md). */
+import { BALANCER_MODE, type BalancerMode, balancerModes } from '../../base/balancer-status.ts';
+import type { ConfigKey } from './value.ts';
+
+export const balancerKeys = [
+  {
+    key: BALANCER_MODE,
+    type: 'enum',
+    default: 'auto',
+    values: [...balancerModes, 'auto'],
+    dynamic: true,
+    doc: 'What the balancer does by itself. repair: it restores lost replicas, spreads replicas over racks and machines, and relieves full disks. full: it also evens out the brokers. off: it only empties decommissioned brokers. auto: full, or repair in a cluster that was formed before the balancer existed.',
+  },
+  {
+    key: 'flotilla.balancer.settle.ms',
+    type: 'duration',
+    default: '30s',
+    min: 0,
+    max: 86_400_000,
+    dynamic: true,
+    doc: 'How long the balancer waits after a broker has started or stopped, before it begins a move that does not restore a lost replica. Set it above the time between two brokers of a rolling restart.',
+  },
+  {
+    key: 'flotilla.balancer.bytes.per.second',
+    type: 'bytes',
+    default: '16MiB',
+    min: 64 * 1024,
+    dynamic: true,
+    doc: 'Maximum bytes per second of old records that a broker sends for moves that only even out the cluster. Records that are produced during a move do not count, so a move always finishes.',
+  },
+] as const satisfies readonly ConfigKey[];
+
+export interface BalancerConfig {
+  /** Undefined for `auto`. */
+  readonly mode: BalancerMode | undefined;
+  readonly settleMs: number;
+  readonly bytesPerSecond: number;
+}
+
+type BalancerKey = (typeof balancerKeys)[number]['key'];
+
+export function balancerConfig(values: { number(key: BalancerKey): number; text(key: BalancerKey): string }): BalancerConfig {
+  const mode = values.text(BALANCER_MODE);
+  return {
+    mode: balancerModes.find((each) => each === mode),
+    settleMs: values.number('flotilla.balancer.settle.ms'),
+    bytesPerSecond: values.number('flotilla.balancer.bytes.per.second'),
+  };
+}

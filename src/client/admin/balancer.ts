@@ -1,0 +1,30 @@
+/** Reads the state of the balancer. */
+import type { BalancerReport } from '../../base/balancer-status.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { CallOptions } from '../cluster/calls.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import { fetchClusterReport } from '../health/fetch-reports.ts';
+import { reportsOf } from '../health/partitions.ts';
+import { FIRST_BALANCER_LEVEL, newestBalancerReport } from '../health/view.ts';
+import { listReassignments, type OngoingReassignment } from './reassignments.ts';
+
+/** What the balancer is doing, and what it cannot do. */
+export interface BalancerStatus extends BalancerReport {
+  /** All moves in progress, including requested ones. Those of the balancer have a `reason`. */
+  readonly moves: readonly OngoingReassignment[];
+}
+
+/** See Admin.balancerStatus. */
+export async function balancerStatus(cluster: Cluster, options: CallOptions): Promise<BalancerStatus> {
+  const clusterReport = await fetchClusterReport(cluster, { replicas: false }, options);
+  const reports = reportsOf(clusterReport);
+  const report = newestBalancerReport(reports);
+  if (report !== undefined) return { ...report, moves: await listReassignments(cluster, [], options) };
+  const refusal = clusterReport.brokers.map(({ told }) => told).find((told) => told instanceof FlotillaError);
+  if (reports.size === 0 && refusal !== undefined) throw refusal;
+  const controller = [...reports].find(([brokerId, { controllerId }]) => brokerId === controllerId)?.[1];
+  if (controller !== undefined && (controller.features?.max ?? 0) < FIRST_BALANCER_LEVEL) {
+    throw new FlotillaError('UNSUPPORTED_VERSION', 'The active controller runs a release without the balancer. Upgrade the brokers.');
+  }
+  throw new FlotillaError('NOT_CONTROLLER', 'No active controller has answered. Run flotilla cluster health, or try again.');
+}

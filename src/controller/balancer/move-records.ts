@@ -1,0 +1,90 @@
+/** The metadata records for the balancer's decisions. These are functions of the newest image, which the runtime runs on the leader. */
+import { must } from '../../base/assert.ts';
+import type { BrokerId } from '../../base/ids.ts';
+import { BALANCER_LEVEL } from '../../metadata/feature-levels.ts';
+import { type MetadataImage, namedReplicas, type ReplicaAssignment } from '../../metadata/image.ts';
+import { sameReplicas } from '../../metadata/partition-replicas.ts';
+import type { MetadataRecord } from '../../metadata/records.ts';
+import type { PlannedMove } from '../planner/types.ts';
+import { heldOn, ReplicaIds, targetRecord, wantedReplicas } from '../reassignment.ts';
+import { hasHealthyMajority } from '../replica-health.ts';
+import type { PartitionOfTopic } from './survey.ts';
+
+/** What one review has decided, and the image that it was based on. */
+export interface Decisions {
+  readonly image: MetadataImage;
+  readonly moves: readonly PlannedMove[];
+  /** The partitions whose moves are cancelled. */
+  readonly cancelled: readonly PartitionOfTopic[];
+}
+
+/** Returns the records for those decisions that are still valid in `newest`. The next review decides again about the others. */
+export function decisionRecords(newest: MetadataImage, { image, moves, cancelled }: Decisions): MetadataRecord[] {
+  if (newest.brokers !== image.brokers) return [];
+  const records: MetadataRecord[] = [];
+  const ids = new ReplicaIds(newest);
+  // A move that was planned on top of a cancelled one would set a second target in the same entry.
+  const decided = new Set<PartitionOfTopic['partition']>();
+  for (const planned of cancelled) {
+    const current = unchanged(newest, planned);
+    if (current === undefined) continue;
+    decided.add(current.partition);
+    records.push(targetRecord(current.topic, current.partition, current.partition.replicas));
+  }
+  for (const move of moves) {
+    const topicId = must(image.topicIds.get(move.topic), 'the topic of a planned move', move.topic);
+    const topic = must(image.topics.get(topicId), 'the topic of a planned move', move.topic);
+    const current = unchanged(newest, { topic, partition: must(topic.partitions[move.partition], 'the partition of a planned move') });
+    if (current === undefined || decided.has(current.partition) || !hasHealthyMajority(newest, current.partition)) continue;
+    records.push(...moveRecords(newest, current, move, ids));
+  }
+  return records;
+}
+
+/** Returns the partition in `newest`, or undefined if it was deleted, or its replicas, target or pin have changed. */
+function unchanged(newest: MetadataImage, planned: PartitionOfTopic): PartitionOfTopic | undefined {
+  const topic = newest.topics.get(planned.topic.topicId);
+  const partition = topic?.partitions[planned.partition.partition];
+  return topic !== undefined && partition !== undefined && sameReplicas(partition, planned.partition) ? { topic, partition } : undefined;
+}
+
+function moveRecords(image: MetadataImage, { topic, partition }: PartitionOfTopic, move: PlannedMove, ids: ReplicaIds): MetadataRecord[] {
+  const wanted = wantedReplicas(partition);
+  const replicaOn = (brokerId: BrokerId): ReplicaAssignment => {
+    const present = wanted.find((replica) => replica.brokerId === brokerId);
+    if (present !== undefined && !move.rebuilt?.includes(brokerId)) return present;
+    const { directoryId } = must(image.brokers.get(brokerId), 'the broker of a planned move', brokerId);
+    // The broker may still have a replica that an earlier target dropped, or one on a former directory that has returned.
+    return heldOn(image, partition, brokerId) ?? { replicaId: ids.take(), brokerId, directoryId };
+  };
+  const { topicId } = topic;
+  const records: MetadataRecord[] = [targetRecord(topic, partition, move.target.map(replicaOn))];
+  if (image.featureLevel < BALANCER_LEVEL || move.reason === undefined) return records;
+  records.push({ type: 'moveReason', topicId, partition: partition.partition, reason: move.reason });
+  // The operator's placement is gone now. With a pin, the balancer could not correct a replacement that reduced the spread.
+  const changesBrokers = move.target.some((brokerId) => !move.replicas.includes(brokerId));
+  if (partition.pinned && changesBrokers)
+    records.push({ type: 'pinPartitions', topicId, pinned: false, partitions: [partition.partition] });
+  return records;
+}
+
+/** Removes decommissioning brokers that nothing refers to any more, together with their settings. */
+export function removalRecords(image: MetadataImage): MetadataRecord[] {
+  const empty = new Set<BrokerId>();
+  for (const { brokerId, state } of image.brokers.values()) if (state === 'decommissioning') empty.add(brokerId);
+  for (const { partitions } of image.topics.values()) {
+    for (const partition of partitions) {
+      if (empty.size === 0) return [];
+      for (const { brokerId } of namedReplicas(partition)) empty.delete(brokerId);
+      // A removed broker must not be a leader, or clients would be sent to an unknown broker.
+      if (partition.leader !== undefined) empty.delete(partition.leader);
+    }
+  }
+  const records: MetadataRecord[] = [];
+  for (const brokerId of empty) {
+    for (const key of image.brokerConfigs.get(brokerId)?.keys() ?? [])
+      records.push({ type: 'brokerConfig', brokerId, key, value: undefined });
+    records.push({ type: 'removeBroker', brokerId });
+  }
+  return records;
+}

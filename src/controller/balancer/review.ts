@@ -1,0 +1,96 @@
+/** One review of the cluster: surveys it, plans the next few moves, and describes the outcome. It has no side effects. */
+import type { BalancerMode, BalancerReport, BalancerState, BlockedMoves } from '../../base/balancer-status.ts';
+import type { BrokerId } from '../../base/ids.ts';
+import { BALANCER_LEVEL, MOVING_REPLICAS_LEVEL } from '../../metadata/feature-levels.ts';
+import { isRetiring, type MetadataImage } from '../../metadata/image.ts';
+import type { Sliced } from '../planner/effort.ts';
+import { Obstacles } from '../planner/obstacles.ts';
+import { type NextMovesOptions, planNextMoves } from '../planner/plans.ts';
+import type { Decisions } from './move-records.ts';
+import { type Survey, surveyCluster } from './survey.ts';
+import type { UsageReports } from './usage-reports.ts';
+
+/** The maximum number of partitions that move off brokers that are gone or leave, at the same time. */
+export const REPAIRS_AT_A_TIME = 32;
+/** Any other move starts only while fewer partitions than this are moving, for whatever reason. */
+export const MOVES_AT_A_TIME = 8;
+
+export interface ReviewOptions {
+  readonly image: MetadataImage;
+  readonly reports: UsageReports;
+  readonly mode: BalancerMode;
+  /** The brokers that have been down for longer than broker.replace.after.ms. */
+  readonly gone: ReadonlySet<BrokerId>;
+  /** True if no broker has started or stopped for flotilla.balancer.settle.ms. */
+  readonly areBrokersSettled: boolean;
+  /** True if no move that an operator requested has run for as long. */
+  readonly areRequestsSettled: boolean;
+  /** The `isEvening` of the previous review. */
+  readonly isEvening: boolean;
+}
+
+export interface Review extends Decisions {
+  /** True if evening out has begun and may not have ended. */
+  readonly isEvening: boolean;
+  /** True if a move that an operator requested is running. */
+  readonly hasRequestedMoves: boolean;
+  readonly report: Omit<BalancerReport, 'isDefaultMode'>;
+}
+
+/** The last goal that a review pursues, and what the later goals of its mode wait for. */
+interface Scope {
+  readonly upTo: NextMovesOptions['upTo'];
+  readonly waitingFor?: string;
+}
+
+export function* reviewCluster(options: ReviewOptions): Sliced<Review> {
+  const { image, reports, mode, gone } = options;
+  const obstacles = new Obstacles();
+  const survey = yield* surveyCluster({ image, reports, mode, gone, obstacles });
+  const { counts, overflowing } = survey;
+  const scope = scopeOf(options, survey);
+  const limits = { maxRepairs: REPAIRS_AT_A_TIME - counts.repairing, maxMoves: MOVES_AT_A_TIME - counts.copying };
+  const partitions = image.featureLevel < MOVING_REPLICAS_LEVEL ? [] : survey.partitions;
+  const plan = yield* planNextMoves(survey.brokers, partitions, obstacles, { upTo: scope.upTo, ...limits, isEvening: options.isEvening });
+
+  const blocked = obstacles.summarize();
+  const waitingFor =
+    (counts.unmeasured > 0 ? 'the sizes of the partitions' : undefined) ??
+    (obstacles.awaitsFreedSpace ? 'deleted replicas to free their space' : undefined) ??
+    scope.waitingFor;
+  const dataBrokers = [...survey.capacities].filter(([brokerId]) => image.brokers.get(brokerId)?.roles.broker);
+  const report = {
+    mode,
+    state: stateOf(counts.moving + plan.moves.length, blocked, waitingFor),
+    waitingFor,
+    blocked,
+    pinnedPartitions: counts.pinned,
+    brokers: dataBrokers.sort(([a], [b]) => a - b).map(([, capacity]) => capacity),
+  };
+  return { image, moves: plan.moves, cancelled: overflowing, isEvening: plan.isEvening, hasRequestedMoves: counts.requested > 0, report };
+}
+
+/**
+ * Lost replicas are always restored. The other goals wait during a rolling restart, because a move then competes with the returning broker
+ * for bandwidth. Evening out also waits for absent brokers and for an operator's own moves, because those change what is even.
+ */
+function scopeOf({ image, mode, gone, areBrokersSettled, areRequestsSettled }: ReviewOptions, { counts }: Survey): Scope {
+  if (mode === 'off') return { upTo: 'restore' };
+  // Below this level the cluster cannot tell an operator's placement from any other, so it must leave them all alone.
+  if (image.featureLevel < BALANCER_LEVEL) return { upTo: 'restore', waitingFor: `feature level ${BALANCER_LEVEL}` };
+  if (!areBrokersSettled) return { upTo: 'restore', waitingFor: 'the brokers to settle after a start or a stop' };
+  if (mode === 'repair') return { upTo: 'protect' };
+  for (const broker of image.brokers.values()) {
+    if (isRetiring(broker) || gone.has(broker.brokerId)) continue;
+    if (broker.state === 'draining') return { upTo: 'protect', waitingFor: `broker ${broker.brokerId} to be undrained` };
+    if (broker.fenced) return { upTo: 'protect', waitingFor: `broker ${broker.brokerId} to return` };
+  }
+  if (counts.requested > 0 || !areRequestsSettled) return { upTo: 'protect', waitingFor: 'the requested moves to end' };
+  return { upTo: 'even' };
+}
+
+function stateOf(moves: number, blocked: readonly BlockedMoves[], waitingFor: string | undefined): BalancerState {
+  if (moves > 0) return 'moving';
+  if (blocked.length > 0) return 'blocked';
+  return waitingFor === undefined ? 'balanced' : 'waiting';
+}

@@ -1,0 +1,223 @@
+/** Turns the metadata and the brokers' reports into the planner's input, and counts the moves in progress. */
+import type { BalancerMode, BrokerCapacity } from '../../base/balancer-status.ts';
+import type { BrokerId } from '../../base/ids.ts';
+import { isInternal } from '../../base/internal-topics.ts';
+import { leaderRacksOf } from '../../base/leader-racks.ts';
+import { OPERATIONS_LEVEL } from '../../metadata/feature-levels.ts';
+import {
+  acceptsReplicas,
+  type BrokerRegistration,
+  isRetiring,
+  type MetadataImage,
+  type PartitionImage,
+  type ReplicaAssignment,
+  type TopicImage,
+} from '../../metadata/image.ts';
+import { Effort, type Sliced } from '../planner/effort.ts';
+import type { Obstacles } from '../planner/obstacles.ts';
+import { REPAIR_FILL_LIMIT, roomOn } from '../planner/rules.ts';
+import type { PlannerBroker, PlannerPartition, Repair } from '../planner/types.ts';
+import { addedReplicas, isLost, moveReasonOf, wantedReplicas } from '../reassignment.ts';
+import { hasHealthyMajority, isHealthy } from '../replica-health.ts';
+import { measureBrokers } from './capacity.ts';
+import type { UsageReports } from './usage-reports.ts';
+
+/**
+ * A move is cancelled if it would now fill its destination beyond this share, because the disk has filled up since the move was planned.
+ * The gap to {@link REPAIR_FILL_LIMIT} keeps the move from being planned again at once.
+ */
+export const CANCEL_FILL_LIMIT = (1 + REPAIR_FILL_LIMIT) / 2;
+/** A move with less than this left to copy is allowed to finish. */
+const MIN_CANCELLED_BYTES = 2 ** 20;
+
+/** The effort of describing one replica. */
+const REPLICA_EFFORT = 12;
+/** Added to the rank of a repair unless its topic is internal. It exceeds any number of replicas. */
+const USER_TOPIC_RANK = 1_000;
+
+export interface SurveyOptions {
+  readonly image: MetadataImage;
+  readonly reports: UsageReports;
+  readonly mode: BalancerMode;
+  /** The brokers that have been down for longer than broker.replace.after.ms. See {@link goneBrokers}. */
+  readonly gone: ReadonlySet<BrokerId>;
+  /** Receives the repairs that are not possible, whatever the planner would choose. */
+  readonly obstacles: Obstacles;
+}
+
+export interface PartitionOfTopic {
+  readonly topic: TopicImage;
+  readonly partition: PartitionImage;
+}
+
+export interface Survey {
+  readonly brokers: readonly PlannerBroker[];
+  readonly partitions: readonly PlannerPartition[];
+  readonly capacities: ReadonlyMap<BrokerId, BrokerCapacity>;
+  /** The balancer's own moves that no longer fit on their destinations. */
+  readonly overflowing: readonly PartitionOfTopic[];
+  readonly counts: SurveyCounts;
+}
+
+/** Numbers of partitions. */
+export interface SurveyCounts {
+  /** Those that are getting a new replica, including those that wait for a broker or a majority. */
+  moving: number;
+  /** Those that are copying now. Only they use bandwidth, so only they count towards the limits on moves. */
+  copying: number;
+  /** Those of `copying` that move a replica off a broker that is gone or leaves. */
+  repairing: number;
+  /** Those of `copying` that the balancer did not start. */
+  requested: number;
+  /** Those that need a repair, but whose size no broker has reported yet. */
+  unmeasured: number;
+  pinned: number;
+}
+
+/** Returns the brokers whose replicas are given up. A drained broker is expected to return, however long it is down. */
+export function goneBrokers(image: MetadataImage, isOverdue: (brokerId: BrokerId) => boolean): Set<BrokerId> {
+  const gone = new Set<BrokerId>();
+  for (const { brokerId, state, fenced } of image.brokers.values())
+    if (state === 'active' && fenced && isOverdue(brokerId)) gone.add(brokerId);
+  return gone;
+}
+
+export function* surveyCluster(options: SurveyOptions): Sliced<Survey> {
+  const { image, reports } = options;
+  const capacities = yield* measureBrokers(image, reports);
+  const effort = new Effort();
+  const counts: SurveyCounts = { moving: 0, copying: 0, repairing: 0, requested: 0, unmeasured: 0, pinned: 0 };
+  const partitions: PlannerPartition[] = [];
+  const overflowing: PartitionOfTopic[] = [];
+  const cancelledBytes = new Map<string, number>();
+  for (const topic of image.topics.values()) {
+    const leaderRacks = leaderRacksOf(topic);
+    for (const partition of topic.partitions) {
+      const size = reports.sizeOf(image, topic.topicId, partition);
+      const bytes = size ?? 0;
+      const wanted = wantedReplicas(partition);
+      const isWhole = wanted.every((replica) => isHealthy(image, partition, replica));
+      let repair = repairOf(options, topic, partition);
+      if (repair !== undefined && size === undefined) {
+        counts.unmeasured++;
+        repair = undefined;
+      }
+      if (partition.pinned) counts.pinned++;
+      if (partition.target !== undefined) {
+        countMove(counts, image, partition);
+        if (overflows(options, capacities, cancelledBytes, { topic, partition }, bytes)) overflowing.push({ topic, partition });
+      }
+      partitions.push({
+        topic: topic.name,
+        partition: partition.partition,
+        replicas: wanted.map((replica) => replica.brokerId),
+        bytes,
+        peakBytes: reports.peakBytesOf(topic.topicId, partition.partition, bytes),
+        fixed: !isWhole || size === undefined || repair !== undefined || partition.target !== undefined || partition.lagging !== undefined,
+        pinned: partition.pinned === true,
+        leaderRacks,
+        repair,
+      });
+      if (effort.spend(REPLICA_EFFORT * wanted.length)) yield;
+    }
+  }
+  const brokers = Array.from(image.brokers.values(), (broker) => plannerBrokerOf(options, broker, capacities.get(broker.brokerId)));
+  return { brokers, partitions, capacities, overflowing, counts };
+}
+
+function plannerBrokerOf(
+  { reports, gone }: SurveyOptions,
+  broker: BrokerRegistration,
+  capacity: BrokerCapacity | undefined,
+): PlannerBroker {
+  const { brokerId, rack, machine } = broker;
+  const eligible = acceptsReplicas(broker) && reports.hasReported(brokerId);
+  const awaited = !eligible && !isRetiring(broker) && !gone.has(brokerId);
+  return { brokerId, rack, machine, eligible, awaited, disk: capacity?.disk, maxReplicas: capacity?.maxReplicas };
+}
+
+/** Returns the repair that the partition needs and can carry out now. One that it cannot carry out is recorded as an obstacle. */
+function repairOf(options: SurveyOptions, topic: TopicImage, partition: PartitionImage): Repair | undefined {
+  const { image, mode, obstacles } = options;
+  const wanted = wantedReplicas(partition);
+  if (partition.owedReplicas === 0 && wanted.every((replica) => needOf(options, partition, replica) === undefined)) return undefined;
+
+  const brokersWith = (need: ReplicaNeed) =>
+    wanted.filter((replica) => needOf(options, partition, replica) === need).map((replica) => replica.brokerId);
+  const name = { topic: topic.name, partition: partition.partition };
+  let rebuild = brokersWith('rebuild');
+  let replace = brokersWith('replace');
+  const retire = brokersWith('retire');
+  const unavailable = brokersWith('await');
+  const hasLostReplica = rebuild.length + replace.length + unavailable.length > 0;
+  // Owed replicas are added once the earlier changes have finished.
+  let add = hasLostReplica || partition.target !== undefined || image.featureLevel < OPERATIONS_LEVEL ? 0 : partition.owedReplicas;
+
+  if (!hasHealthyMajority(image, partition)) {
+    obstacles.add(name, hasLostReplica || retire.length === 0 ? 'lost-replica' : 'decommission', 'no-majority');
+    return undefined;
+  }
+  for (const brokerId of unavailable) obstacles.add(name, 'lost-replica', 'broker-unavailable', brokerId);
+  if (mode === 'off') {
+    // An operator who decommissions a broker has asked for its moves, whether or not the broker is up.
+    const retiring = replace.filter((brokerId) => isRetiring(image.brokers.get(brokerId)));
+    if (rebuild.length + add > 0 || retiring.length < replace.length) obstacles.add(name, 'lost-replica', 'balancer-off');
+    rebuild = [];
+    replace = retiring;
+    add = 0;
+  }
+  if (rebuild.length + replace.length + retire.length + add === 0) return undefined;
+
+  const intact = partition.replicas.filter((replica) => isHealthy(image, partition, replica)).map((replica) => replica.brokerId);
+  const formerBrokers = intact.filter((brokerId) => !wanted.some((replica) => replica.brokerId === brokerId));
+  // Internal topics come first, because all groups and transactions depend on them. Then come the partitions with the fewest copies.
+  const rank = (isInternal(topic.name) ? 0 : USER_TOPIC_RANK) + intact.length;
+  return { rebuild, replace, retire, add, formerBrokers, rank };
+}
+
+/** The fields of Repair, and `await` for a lost replica whose broker is expected to return. */
+type ReplicaNeed = 'rebuild' | 'replace' | 'retire' | 'await';
+
+function needOf({ image, reports, gone }: SurveyOptions, partition: PartitionImage, replica: ReplicaAssignment): ReplicaNeed | undefined {
+  const broker = image.brokers.get(replica.brokerId);
+  if (broker === undefined || gone.has(replica.brokerId)) return 'replace';
+  if (isRetiring(broker)) return isHealthy(image, partition, replica) ? 'retire' : 'replace';
+  if (!isLost(image, partition, replica)) return undefined;
+  return broker.fenced || !reports.hasReported(replica.brokerId) ? 'await' : 'rebuild';
+}
+
+function countMove(counts: SurveyCounts, image: MetadataImage, partition: PartitionImage): void {
+  const added = addedReplicas(partition);
+  if (added.length === 0) return;
+  counts.moving++;
+  if (!hasHealthyMajority(image, partition) || !added.every((replica) => isHealthy(image, partition, replica))) return;
+  counts.copying++;
+  const reason = moveReasonOf(image, partition);
+  const changesBrokers = added.some(({ brokerId }) => !partition.replicas.some((voter) => voter.brokerId === brokerId));
+  if (reason === undefined) counts.requested++;
+  else if (changesBrokers && (reason === 'lost-replica' || reason === 'decommission')) counts.repairing++;
+}
+
+/**
+ * Whether the partition's move is the balancer's own, and would overfill a disk. `cancelledBytes` has the sizes of the moves to each disk
+ * that are being cancelled already, so that no more are cancelled than necessary.
+ */
+function overflows(
+  { reports }: SurveyOptions,
+  capacities: Survey['capacities'],
+  cancelledBytes: Map<string, number>,
+  { topic, partition }: PartitionOfTopic,
+  bytes: number,
+): boolean {
+  if (partition.target?.reason === undefined) return false;
+  for (const { brokerId } of addedReplicas(partition)) {
+    const disk = capacities.get(brokerId)?.disk;
+    const remainingBytes = bytes - (reports.replicaBytes(brokerId, topic.topicId, partition.partition) ?? 0);
+    if (disk === undefined || remainingBytes <= MIN_CANCELLED_BYTES) continue;
+    const sparedBytes = cancelledBytes.get(disk.diskId) ?? 0;
+    if (roomOn(disk, CANCEL_FILL_LIMIT) + sparedBytes >= 0) continue;
+    cancelledBytes.set(disk.diskId, sparedBytes + remainingBytes);
+    return true;
+  }
+  return false;
+}

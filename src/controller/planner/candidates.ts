@@ -1,0 +1,74 @@
+/** Finds the replicas that may move between two brokers to even them out, and picks one of them. */
+import { sharedDomainCount } from '../../base/failure-domains.ts';
+import type { Sliced } from './effort.ts';
+import { type BrokerState, coversLeaderRack, type Layout, othersOf, type PartitionState, peakBytesOf } from './layout.ts';
+import { BALANCE_FILL_LIMIT, fits, keepsSpread } from './rules.ts';
+
+/** The effort of checking one replica against one broker. */
+const CHECK_EFFORT = 3;
+/** Replicas whose distance from the wanted size differs by less than this share of it are equally good. */
+const SIZE_TOLERANCE = 0.25;
+
+/**
+ * Finds movable replicas in one state of a layout. Create a new one after each move. It remembers which racks a broker's replicas cannot
+ * enter, because in most clusters that rules out all brokers of the other racks at once.
+ */
+export class MovableReplicas {
+  readonly #layout: Layout;
+  readonly #closedRacks = new Map<BrokerState, Set<string>>();
+
+  constructor(layout: Layout) {
+    this.#layout = layout;
+  }
+
+  /** Returns the partitions of at most `maxBytes` whose replica may go from one broker to the other without harming an earlier goal. */
+  *between(from: BrokerState, to: BrokerState, maxBytes = Number.POSITIVE_INFINITY): Sliced<PartitionState[]> {
+    const layout = this.#layout;
+    const closedRacks = this.#closedRacks.get(from) ?? new Set();
+    this.#closedRacks.set(from, closedRacks);
+    const movable: PartitionState[] = [];
+    if (closedRacks.has(to.rack) || !fits(to, 0, BALANCE_FILL_LIMIT)) return movable;
+    let isRackOpen = false;
+    for (const partition of from.holds) {
+      if (layout.effort.spend(CHECK_EFFORT)) yield;
+      if (!layout.isMovable(partition) || !mayEnterRack(partition, from, to)) continue;
+      isRackOpen = true;
+      const peakBytes = peakBytesOf(partition);
+      if (peakBytes > maxBytes || partition.replicas.includes(to) || !fits(to, peakBytes, BALANCE_FILL_LIMIT)) continue;
+      if (keepsSpread(from, to, othersOf(partition, from))) movable.push(partition);
+    }
+    if (!isRackOpen) closedRacks.add(to.rack);
+    return movable;
+  }
+}
+
+/** Whether the replica on `from` may be in the rack of `to`, given the partition's other replicas and its leader racks. */
+function mayEnterRack(partition: PartitionState, from: BrokerState, to: BrokerState): boolean {
+  if (to.rack === from.rack) return true;
+  const { replicas } = partition;
+  return sharedDomainCount('rack', to, replicas) < sharedDomainCount('rack', from, replicas) && !coversLeaderRack(partition, from);
+}
+
+/**
+ * Picks a candidate whose size is close to `wantedBytes`. Among those, it prefers the topic of which `from` has the most replicas more than
+ * `to`. A new broker then gets its share of each topic, and with it its share of the traffic.
+ */
+export function pickReplica(
+  candidates: readonly PartitionState[],
+  from: BrokerState,
+  to: BrokerState,
+  wantedBytes: number,
+): PartitionState | undefined {
+  const distanceOf = (partition: PartitionState) => Math.abs(peakBytesOf(partition) - wantedBytes);
+  const nearest = candidates.reduce((least, partition) => Math.min(least, distanceOf(partition)), Number.POSITIVE_INFINITY);
+  const close = candidates.filter((partition) => distanceOf(partition) <= nearest + SIZE_TOLERANCE * wantedBytes);
+  if (close.length <= 1) return close[0];
+  const surplus = new Map<string, number>();
+  for (const { input } of from.holds) surplus.set(input.topic, (surplus.get(input.topic) ?? 0) + 1);
+  for (const { input } of to.holds) surplus.set(input.topic, (surplus.get(input.topic) ?? 0) - 1);
+  const surplusOf = ({ input }: PartitionState) => surplus.get(input.topic) ?? 0;
+  return close.reduce((best, partition) => {
+    const order = surplusOf(best) - surplusOf(partition) || distanceOf(partition) - distanceOf(best);
+    return order < 0 ? partition : best;
+  });
+}

@@ -1,0 +1,49 @@
+/** Compares the bytes of brokers whose disks may differ in size. */
+import type { BrokerState } from './layout.ts';
+
+/**
+ * Measures each broker's bytes against its share of disk capacity. Brokers on one file system have equal shares of it. If the disk of any
+ * broker is not known, all shares are 1, so that plain bytes are compared.
+ */
+export class DiskShares {
+  /** True if every broker's disk is known, so that {@link usageOf} returns a share between 0 and about 1. */
+  readonly areKnown: boolean;
+  readonly #shares = new Map<BrokerState, number>();
+
+  constructor(brokers: readonly BrokerState[]) {
+    this.areKnown = brokers.every((broker) => broker.disk !== undefined);
+    for (const [disk, users] of Map.groupBy(brokers, (broker) => broker.disk)) {
+      const share = this.areKnown && disk !== undefined ? Math.max(1, disk.capacityBytes / users.length) : 1;
+      for (const broker of users) this.#shares.set(broker, share);
+    }
+  }
+
+  shareOf(broker: BrokerState): number {
+    return this.#shares.get(broker) ?? 1;
+  }
+
+  usageOf(broker: BrokerState): number {
+    return broker.bytes / this.shareOf(broker);
+  }
+
+  /** Returns the bytes whose move from one broker to the other lowers the difference of their usage by `difference`. */
+  bytesFor(from: BrokerState, to: BrokerState, difference: number): number {
+    return difference / (1 / this.shareOf(from) + 1 / this.shareOf(to));
+  }
+
+  /** Returns the bytes whose move would make the usage of both brokers equal. It is negative if `to` is the fuller one. */
+  equalizingBytes(from: BrokerState, to: BrokerState): number {
+    return this.bytesFor(from, to, this.usageOf(from) - this.usageOf(to));
+  }
+
+  /** Returns the most bytes that can move while the usage of both brokers stays between their two present values. */
+  convergingBytes(from: BrokerState, to: BrokerState): number {
+    return (this.usageOf(from) - this.usageOf(to)) * Math.min(this.shareOf(from), this.shareOf(to));
+  }
+
+  /** Returns the size of replica with which both the bytes and the replica counts of the two brokers would become equal. */
+  idealReplicaBytes(from: BrokerState, to: BrokerState): number {
+    const replicasToMove = Math.max(1, Math.floor((from.replicaCount - to.replicaCount) / 2));
+    return Math.max(0, this.equalizingBytes(from, to)) / replicasToMove;
+  }
+}

@@ -1,0 +1,46 @@
+/** Lets a long computation pause, so that planning for a large cluster does not block the controller's event loop. */
+import type { Scheduler } from '../../base/environment.ts';
+
+/** A computation that yields between slices of work, and finally returns a `Result`. */
+export type Sliced<Result = void> = Generator<void, Result, void>;
+
+/** The work in one slice. A unit is about one comparison of two brokers, so that a slice takes a few milliseconds. */
+const UNITS_PER_SLICE = 40_000;
+
+/** Counts work, to decide when a computation should yield. It counts units instead of time, so that a simulation stays deterministic. */
+export class Effort {
+  #units = 0;
+
+  /** Adds work. Returns true if that ends the slice, and the caller should then yield. */
+  spend(units: number): boolean {
+    this.#units += units;
+    if (this.#units < UNITS_PER_SLICE) return false;
+    this.#units = 0;
+    return true;
+  }
+}
+
+/** Runs a computation without pausing. */
+export function runToEnd<Result>(computation: Sliced<Result>): Result {
+  for (;;) {
+    const step = computation.next();
+    if (step.done) return step.value;
+  }
+}
+
+/**
+ * Runs a computation with one slice in each turn of the event loop, the first one at once. Resolves with its result and the number of
+ * pauses, or with undefined if the signal has aborted it.
+ */
+export async function runInSlices<Result>(
+  computation: Sliced<Result>,
+  scheduler: Pick<Scheduler, 'nextTurn'>,
+  signal: AbortSignal,
+): Promise<{ readonly result: Result; readonly slices: number } | undefined> {
+  for (let slices = 0; !signal.aborted; slices++) {
+    const step = computation.next();
+    if (step.done) return { result: step.value, slices };
+    await new Promise<void>((resolve) => scheduler.nextTurn(resolve));
+  }
+  return undefined;
+}

@@ -1,0 +1,105 @@
+/**
+ * Goal 4, last part: evens out the preferred leaderships, to within one by count and roughly by load. It only reorders replicas, so no data
+ * moves. A topic's leader racks come before evenness.
+ */
+import { bestRanked } from '../../base/leader-racks.ts';
+import type { Sliced } from './effort.ts';
+import { type BrokerState, chainTo, type Layout, leaderOf, leaderRankOf, loadOf, type PartitionState, type Step } from './layout.ts';
+import { bestSwap } from './swaps.ts';
+
+/** Two brokers exchange leaderships if their loads differ by more than this share of the mean. */
+export const LOAD_GAP_TO_BEGIN = 0.2;
+/** Loads fluctuate, so an exchange must at least halve the difference. */
+const MAX_REMAINING_SHARE = 0.5;
+/** The effort of looking at one leadership. */
+const LEADERSHIP_EFFORT = 4;
+
+/** Stops after `maxChanges`, or a few more to finish a chain or an exchange. Changes to a better leader rack do not count. */
+export function* evenLeaders(layout: Layout, maxChanges: number): Sliced {
+  for (const partition of layout.partitions) {
+    if (partition.input.fixed !== true && partition.input.leaderRacks?.length) preferBestRack(layout, partition);
+    if (layout.effort.spend(LEADERSHIP_EFFORT)) yield;
+  }
+  let changes = 0;
+  while (changes < maxChanges) {
+    const steps = (yield* findChain(layout)) ?? (yield* findExchange(layout));
+    if (steps === undefined) return;
+    for (const { partition, to } of steps) layout.prefer(partition, to);
+    changes += steps.length;
+  }
+}
+
+/**
+ * Chooses the preferred leader of a partition that moves anyway: the replica that leads the fewest, if that is at least two fewer than the
+ * present one. A broker that joins so gets its leaderships together with its replicas.
+ */
+export function chooseLeaderOfMove(layout: Layout, partition: PartitionState): void {
+  const best = leastLeadingInBestRack(partition);
+  const leader = leaderOf(partition);
+  if (best.eligible && leader.leads.size - best.leads.size >= 2) layout.prefer(partition, best);
+}
+
+function preferBestRack(layout: Layout, partition: PartitionState): void {
+  const best = leastLeadingInBestRack(partition);
+  if (leaderRankOf(partition, best) < leaderRankOf(partition, leaderOf(partition))) layout.prefer(partition, best);
+}
+
+function leastLeadingInBestRack(partition: PartitionState): BrokerState {
+  const inBestRack = bestRanked(partition.replicas, (broker) => leaderRankOf(partition, broker));
+  return inBestRack.reduce((best, broker) => (broker.leads.size < best.leads.size ? broker : best));
+}
+
+function mayPass(partition: PartitionState, from: BrokerState, to: BrokerState): boolean {
+  return partition.input.fixed !== true && to.eligible && leaderRankOf(partition, to) <= leaderRankOf(partition, from);
+}
+
+/** Finds the shortest chain of changes that takes a leadership from a broker, and gives one to a broker with at least two fewer. */
+function* findChain(layout: Layout): Sliced<Step[] | undefined> {
+  const mostFirst = layout.eligible.toSorted((a, b) => b.leads.size - a.leads.size);
+  const fewest = mostFirst.at(-1)?.leads.size ?? 0;
+  // The brokers that a failed search has reached. They lead no more than its start, so a search from them would fail too.
+  const exhausted = new Set<BrokerState>();
+  for (const start of mostFirst) {
+    if (start.leads.size - fewest < 2) return undefined;
+    if (exhausted.has(start)) continue;
+    const reachedBy = new Map<BrokerState, Step | undefined>([[start, undefined]]);
+    for (const from of reachedBy.keys()) {
+      if (start.leads.size - from.leads.size >= 2) return chainTo(from, reachedBy);
+      for (const partition of from.leads) {
+        if (layout.effort.spend(LEADERSHIP_EFFORT)) yield;
+        for (const to of partition.replicas) {
+          if (!reachedBy.has(to) && !exhausted.has(to) && mayPass(partition, from, to)) reachedBy.set(to, { partition, from, to });
+        }
+      }
+    }
+    for (const broker of reachedBy.keys()) exhausted.add(broker);
+  }
+  return undefined;
+}
+
+/** Finds two leaderships that two brokers can exchange so that the load of the busier one falls. */
+function* findExchange(layout: Layout): Sliced<readonly Step[] | undefined> {
+  const busiestFirst = layout.eligible.toSorted((a, b) => b.leaderLoad - a.leaderLoad);
+  const meanLoad = busiestFirst.reduce((sum, broker) => sum + broker.leaderLoad, 0) / busiestFirst.length;
+  const passable = (from: BrokerState, to: BrokerState) =>
+    [...from.leads].filter((partition) => partition.replicas.includes(to) && mayPass(partition, from, to));
+  for (const from of busiestFirst) {
+    for (const to of busiestFirst.toReversed()) {
+      const difference = from.leaderLoad - to.leaderLoad;
+      if (difference <= LOAD_GAP_TO_BEGIN * meanLoad) break;
+      if (layout.effort.spend(LEADERSHIP_EFFORT * (from.leads.size + to.leads.size))) yield;
+      const steps = bestSwap({
+        from,
+        to,
+        given: passable(from, to),
+        taken: passable(to, from),
+        sizeOf: loadOf,
+        equalizingSize: difference / 2,
+        maxSize: difference,
+        maxRemainingShare: MAX_REMAINING_SHARE,
+      });
+      if (steps !== undefined) return steps;
+    }
+  }
+  return undefined;
+}

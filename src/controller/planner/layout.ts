@@ -1,0 +1,291 @@
+/** The planner's working copy of the cluster. */
+import { assert, must } from '../../base/assert.ts';
+import type { DiskUsage } from '../../base/balancer-status.ts';
+import { domainsOf, sharedDomainCount } from '../../base/failure-domains.ts';
+import type { BrokerId } from '../../base/ids.ts';
+import { rackRank } from '../../base/leader-racks.ts';
+import type { MoveReason } from '../../base/move-reasons.ts';
+import { Effort, type Sliced } from './effort.ts';
+import { compareDestinations, type Destination, type DiskState, FULL_DISK, fillOf, occupy } from './rules.ts';
+import type { PlannedMove, PlannerBroker, PlannerPartition } from './types.ts';
+
+export interface BrokerState extends Destination {
+  readonly brokerId: BrokerId;
+  readonly eligible: boolean;
+  readonly awaited: boolean;
+  /** The partitions of which it has a replica. */
+  readonly holds: Set<PartitionState>;
+  /** The sum of their peak sizes. */
+  bytes: number;
+  /** The partitions of which it is the preferred leader. */
+  readonly leads: Set<PartitionState>;
+  /** The sum of their loads. */
+  leaderLoad: number;
+}
+
+export interface PartitionState {
+  readonly input: PlannerPartition;
+  /** The preferred leader first. */
+  readonly replicas: BrokerState[];
+}
+
+/** One replica, or one leadership, that goes from one broker to another. */
+export interface Step {
+  readonly partition: PartitionState;
+  readonly from: BrokerState;
+  readonly to: BrokerState;
+}
+
+/** What has happened to a partition besides the change of its `replicas`. */
+interface Change {
+  reason: MoveReason | undefined;
+  readonly rebuilt: BrokerId[];
+}
+
+/** The effort of adding one replica to the layout. */
+const REPLICA_EFFORT = 8;
+
+/**
+ * The cluster as it will be after the moves that are planned so far. The goals read it and change it through its methods, so that each
+ * goal sees the moves of the earlier ones. The sums of a broker and its disk always match the partitions that it holds.
+ */
+export class Layout {
+  readonly effort = new Effort();
+  /** Sorted by id, so that ties go to the lowest id. */
+  readonly brokers: readonly BrokerState[];
+  /** The brokers that may gain and lose replicas, in the same order. */
+  readonly eligible: readonly BrokerState[];
+  readonly partitions: PartitionState[] = [];
+  /** The goals stop when this many partitions have a move to other brokers. */
+  maxMoves = Number.POSITIVE_INFINITY;
+  /** If true, pinned partitions move like all others. */
+  ignoresPins = false;
+  readonly #byId = new Map<BrokerId, BrokerState>();
+  readonly #changes = new Map<PartitionState, Change>();
+  readonly #copying = new Set<PartitionState>();
+
+  static *build(brokers: readonly PlannerBroker[], partitions: readonly PlannerPartition[]): Sliced<Layout> {
+    const layout = new Layout(brokers);
+    for (const input of partitions) {
+      layout.#addPartition(input);
+      if (layout.effort.spend(REPLICA_EFFORT * input.replicas.length)) yield;
+    }
+    return layout;
+  }
+
+  private constructor(brokers: readonly PlannerBroker[]) {
+    const disks = new SharedDisks();
+    this.brokers = brokers.toSorted((a, b) => a.brokerId - b.brokerId).map((broker) => this.#addBroker(broker, disks.stateOf(broker.disk)));
+    this.eligible = this.brokers.filter((broker) => broker.eligible);
+  }
+
+  /** The number of partitions that are planned to get a replica on another broker. */
+  get moveCount(): number {
+    return this.#copying.size;
+  }
+
+  /** Whether the plan may have another move. */
+  get hasRoom(): boolean {
+    return this.#copying.size < this.maxMoves;
+  }
+
+  /** The partitions that are planned to get a replica on another broker. */
+  get moved(): Iterable<PartitionState> {
+    return this.#copying;
+  }
+
+  /** Returns a broker by id. One that the input did not list is not eligible. */
+  broker(brokerId: BrokerId): BrokerState {
+    return this.#byId.get(brokerId) ?? this.#addBroker({ brokerId, eligible: false }, undefined);
+  }
+
+  /** Whether a goal may move the partition without being forced to. */
+  isMovable({ input }: PartitionState): boolean {
+    return input.fixed !== true && (input.pinned !== true || this.ignoresPins);
+  }
+
+  /** Plans to move an intact replica. The new replica takes its position. */
+  move(step: Step, reason: MoveReason): void {
+    const { disk } = step.from;
+    if (disk !== undefined) disk.usedBytes -= step.partition.input.bytes;
+    this.replace(step, reason);
+  }
+
+  /** Plans to replace a lost replica, which frees no space, with one on another broker. */
+  replace({ partition, from, to }: Step, reason: MoveReason): void {
+    assert(!partition.replicas.includes(to), 'a broker has one replica of a partition', to.brokerId);
+    this.#countLeader(partition, -1);
+    from.holds.delete(partition);
+    from.replicaCount--;
+    from.bytes -= peakBytesOf(partition);
+    partition.replicas[partition.replicas.indexOf(from)] = to;
+    this.#addReplica(partition, to, reason);
+    this.#countLeader(partition, 1);
+  }
+
+  /** Plans one more replica. */
+  add(partition: PartitionState, to: BrokerState, reason: MoveReason): void {
+    partition.replicas.push(to);
+    this.#addReplica(partition, to, reason);
+  }
+
+  /** Plans a new replica on a broker that has lost its own. It does not count towards {@link maxMoves}. */
+  rebuild(partition: PartitionState, broker: BrokerState): void {
+    broker.replicaCount--;
+    occupy(broker, partition.input.bytes);
+    this.#changeOf(partition, 'lost-replica').rebuilt.push(broker.brokerId);
+  }
+
+  /** Makes one of the partition's replicas the preferred leader. */
+  prefer(partition: PartitionState, leader: BrokerState): void {
+    const { replicas } = partition;
+    this.#countLeader(partition, -1);
+    replicas[replicas.indexOf(leader)] = leaderOf(partition);
+    replicas[0] = leader;
+    this.#countLeader(partition, 1);
+    this.#changeOf(partition, undefined);
+  }
+
+  /** Returns the planned moves, in the order in which they were planned. */
+  moves(): PlannedMove[] {
+    const moves: PlannedMove[] = [];
+    for (const [{ input, replicas }, { reason, rebuilt }] of this.#changes) {
+      const target = replicas.map((broker) => broker.brokerId);
+      const copies = rebuilt.length > 0 || target.some((brokerId) => !input.replicas.includes(brokerId));
+      if (!copies && target.every((brokerId, at) => brokerId === input.replicas[at])) continue;
+      moves.push({ ...input, target, ...(copies && reason !== undefined && { reason }), ...(rebuilt.length > 0 && { rebuilt }) });
+    }
+    return moves;
+  }
+
+  #addBroker(input: PlannerBroker, disk: DiskState | undefined): BrokerState {
+    const { rack, machine } = domainsOf(input);
+    const broker: BrokerState = {
+      brokerId: input.brokerId,
+      rack,
+      machine,
+      rackName: input.rack,
+      eligible: input.eligible,
+      awaited: input.awaited ?? false,
+      disk,
+      maxReplicas: input.maxReplicas ?? Number.POSITIVE_INFINITY,
+      replicaCount: 0,
+      holds: new Set(),
+      bytes: 0,
+      leads: new Set(),
+      leaderLoad: 0,
+    };
+    this.#byId.set(input.brokerId, broker);
+    return broker;
+  }
+
+  /** The disks' figures already include the partition. */
+  #addPartition(input: PlannerPartition): void {
+    const partition = { input, replicas: input.replicas.map((brokerId) => this.broker(brokerId)) };
+    for (const broker of partition.replicas) {
+      broker.holds.add(partition);
+      broker.replicaCount++;
+      broker.bytes += peakBytesOf(partition);
+    }
+    this.#countLeader(partition, 1);
+    this.partitions.push(partition);
+  }
+
+  #addReplica(partition: PartitionState, to: BrokerState, reason: MoveReason): void {
+    to.holds.add(partition);
+    to.bytes += peakBytesOf(partition);
+    occupy(to, partition.input.bytes);
+    this.#changeOf(partition, reason);
+    this.#copying.add(partition);
+  }
+
+  #countLeader(partition: PartitionState, sign: 1 | -1): void {
+    const leader = leaderOf(partition);
+    if (sign > 0) leader.leads.add(partition);
+    else leader.leads.delete(partition);
+    leader.leaderLoad += sign * loadOf(partition);
+  }
+
+  /** The goals run in the order of their urgency, so a partition keeps its first reason. */
+  #changeOf(partition: PartitionState, reason: MoveReason | undefined): Change {
+    const change = this.#changes.get(partition) ?? { reason, rebuilt: [] };
+    change.reason ??= reason;
+    this.#changes.set(partition, change);
+    return change;
+  }
+}
+
+/** Gives the brokers of one file system the same {@link DiskState}, so that a move to one of them uses the room of all. */
+export class SharedDisks {
+  readonly #byId = new Map<string, DiskState>();
+
+  stateOf(usage: DiskUsage | undefined): DiskState | undefined {
+    if (usage === undefined) return undefined;
+    const { diskId, capacityBytes, usedBytes, freeBytes } = usage;
+    const disk = this.#byId.get(diskId) ?? { capacityBytes, usedBytes, freeBytes };
+    this.#byId.set(diskId, disk);
+    return disk;
+  }
+}
+
+/**
+ * Returns the best of the `candidates` for a replica that leaves `from`, or for an additional one. Among brokers that are equal by the
+ * rules, it prefers one whose disk stays below {@link FULL_DISK}, then one with fewer replicas, and then one with fewer bytes.
+ */
+export function bestDestination(
+  partition: PartitionState,
+  from: BrokerState | undefined,
+  candidates: readonly BrokerState[],
+): BrokerState | undefined {
+  const others = othersOf(partition, from);
+  const { leaderRacks = [], bytes } = partition.input;
+  const wouldBeFull = ({ disk }: BrokerState) => Number(disk !== undefined && fillOf(disk) + bytes / disk.capacityBytes > FULL_DISK);
+  const compare = (a: BrokerState, b: BrokerState): number =>
+    compareDestinations(a, b, others, leaderRacks) ||
+    wouldBeFull(a) - wouldBeFull(b) ||
+    a.replicaCount - b.replicaCount ||
+    a.bytes - b.bytes;
+  let best: BrokerState | undefined;
+  for (const candidate of candidates) if (best === undefined || compare(candidate, best) < 0) best = candidate;
+  return best;
+}
+
+/** Returns the brokers of the partition's replicas, except `excluded`. */
+export function othersOf({ replicas }: PartitionState, excluded: BrokerState | undefined): BrokerState[] {
+  return replicas.filter((broker) => broker !== excluded);
+}
+
+export function leaderOf({ replicas }: PartitionState): BrokerState {
+  return must(replicas[0], 'a partition has replicas');
+}
+
+export function peakBytesOf({ input }: PartitionState): number {
+  return input.peakBytes ?? input.bytes;
+}
+
+export function loadOf({ input }: PartitionState): number {
+  return input.load ?? input.bytes;
+}
+
+/** Returns the position of the broker's rack among the partition's leader racks. Lower is better. */
+export function leaderRankOf({ input }: PartitionState, broker: BrokerState): number {
+  return input.leaderRacks === undefined ? 0 : rackRank(input.leaderRacks, broker.rackName);
+}
+
+/** Returns the leader racks that the partition has enough replicas for. */
+export function wantedLeaderRacks({ input, replicas }: PartitionState): readonly string[] {
+  return input.leaderRacks?.slice(0, replicas.length) ?? [];
+}
+
+/** Whether the broker has the partition's only replica in one of its {@link wantedLeaderRacks}. */
+export function coversLeaderRack(partition: PartitionState, broker: BrokerState): boolean {
+  const wanted = Math.min(partition.input.leaderRacks?.length ?? 0, partition.replicas.length);
+  return leaderRankOf(partition, broker) < wanted && sharedDomainCount('rack', broker, partition.replicas) === 1;
+}
+
+/** Returns the steps that lead to `end`, the last one first. `reachedBy` has the step by which a search reached each broker. */
+export function chainTo(end: BrokerState, reachedBy: ReadonlyMap<BrokerState, Step | undefined>): Step[] {
+  const chain: Step[] = [];
+  for (let step = reachedBy.get(end); step !== undefined; step = reachedBy.get(step.from)) chain.push(step);
+  return chain;
+}

@@ -1,0 +1,81 @@
+/**
+ * The rules for choosing a broker for a replica. There are two hard constraints: a replica must {@link fits | fit}, and a move must
+ * {@link keepsSpread | keep the spread}. Among the brokers that remain, {@link compareDestinations} gives the order of preference.
+ */
+import { compareBySharedDomains, type Domains, sharedDomainCount } from '../../base/failure-domains.ts';
+import { rackRank } from '../../base/leader-racks.ts';
+
+/** The share of a disk's capacity up to which a move may fill it, unless the move protects data. */
+export const BALANCE_FILL_LIMIT = 0.8;
+/** A disk is relieved above this share. The gap to {@link BALANCE_FILL_LIMIT} keeps a relieved replica from filling the next disk. */
+export const FULL_DISK = 0.85;
+/** The share up to which a move that protects data may fill a disk. The rest is left for producers. */
+export const REPAIR_FILL_LIMIT = 0.9;
+
+/** A replica of at most this size may pass {@link REPAIR_FILL_LIMIT}, if the free space is {@link SMALL_REPLICA_FACTOR} times as large. */
+const SMALL_REPLICA_BYTES = 2 ** 20;
+const SMALL_REPLICA_FACTOR = 100;
+
+/** A disk during planning. See DiskUsage for the fields. */
+export interface DiskState {
+  readonly capacityBytes: number;
+  usedBytes: number;
+  freeBytes: number;
+}
+
+/** A broker that may get a replica. */
+export interface Destination extends Domains {
+  /** Its `broker.rack`. */
+  readonly rackName: string | undefined;
+  /** Undefined if it is not known. Brokers on one file system have the same object. */
+  readonly disk: DiskState | undefined;
+  readonly maxReplicas: number;
+  replicaCount: number;
+}
+
+/** Whether the broker is below its limit on replicas, and has room for `bytes` more without passing `fillLimit`. */
+export function fits(to: Destination, bytes: number, fillLimit: number): boolean {
+  return to.replicaCount < to.maxReplicas && bytes <= roomOn(to.disk, fillLimit);
+}
+
+/** Whether a replica that protects data fits on the broker. */
+export function fitsRepair(to: Destination, bytes: number): boolean {
+  if (fits(to, bytes, REPAIR_FILL_LIMIT)) return true;
+  return bytes <= SMALL_REPLICA_BYTES && fits(to, bytes * SMALL_REPLICA_FACTOR, 1);
+}
+
+/** Returns how many bytes the disk can take before it is filled to `fillLimit`. The result is negative if it is already fuller. */
+export function roomOn(disk: DiskState | undefined, fillLimit: number): number {
+  if (disk === undefined) return Number.POSITIVE_INFINITY;
+  const unusedBytes = Math.min(disk.freeBytes, disk.capacityBytes - disk.usedBytes);
+  return unusedBytes - (1 - fillLimit) * disk.capacityBytes;
+}
+
+/** Returns the share of the disk's capacity that replicas occupy, or 0 if the disk is not known. */
+export function fillOf(disk: DiskState | undefined): number {
+  return disk === undefined ? 0 : disk.usedBytes / Math.max(1, disk.capacityBytes);
+}
+
+/** Counts a new replica on the broker and its disk. */
+export function occupy(to: Destination, bytes: number): void {
+  to.replicaCount++;
+  if (to.disk === undefined) return;
+  to.disk.usedBytes += bytes;
+  to.disk.freeBytes -= bytes;
+}
+
+/** Whether the replica shares neither its machine nor its rack with more of the `others` on `to` than it does on `from`. */
+export function keepsSpread(from: Domains, to: Domains, others: readonly Domains[]): boolean {
+  if (sharedDomainCount('rack', to, others) > sharedDomainCount('rack', from, others)) return false;
+  return sharedDomainCount('machine', to, others) <= sharedDomainCount('machine', from, others);
+}
+
+/**
+ * Returns a negative number if `a` is the better broker for a replica, given the brokers of the partition's `others`. It prefers a machine
+ * with fewer of them, then a rack with fewer of them, and then the best of the topic's leader racks that has none.
+ */
+export function compareDestinations(a: Destination, b: Destination, others: readonly Domains[], leaderRacks: readonly string[]): number {
+  const bySpread = compareBySharedDomains(a, b, others);
+  if (bySpread !== 0 || leaderRacks.length === 0 || sharedDomainCount('rack', a, others) > 0) return bySpread;
+  return rackRank(leaderRacks, a.rackName) - rackRank(leaderRacks, b.rackName);
+}

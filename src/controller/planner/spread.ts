@@ -1,0 +1,103 @@
+/** Goal 2: spreads each partition's replicas over racks and machines, and gives it a replica in each of its topic's leader racks. */
+import { compareBySharedDomains, sharedDomainCount } from '../../base/failure-domains.ts';
+import type { Sliced } from './effort.ts';
+import {
+  type BrokerState,
+  bestDestination,
+  coversLeaderRack,
+  type Layout,
+  othersOf,
+  type PartitionState,
+  wantedLeaderRacks,
+} from './layout.ts';
+import type { Obstacles } from './obstacles.ts';
+import { BALANCE_FILL_LIMIT, fits, fitsRepair, keepsSpread } from './rules.ts';
+
+/** The effort of looking at one partition whose replicas are already apart. */
+const PARTITION_EFFORT = 4;
+
+/**
+ * Moves a replica that shares its rack or machine with others of its partition to a broker where it shares with fewer. Each move lowers the
+ * number of pairs of replicas that fail together, so the moves come to an end.
+ */
+export function* spreadReplicas(layout: Layout, obstacles: Obstacles): Sliced {
+  const racks = Map.groupBy(layout.eligible, (broker) => broker.rack);
+  for (const partition of layout.partitions) {
+    if (!layout.hasRoom) return;
+    const isDue = layout.isMovable(partition) && partition.replicas.some((broker) => sharesRack(partition, broker));
+    if (isDue) while (spreadOneReplica(layout, obstacles, partition, racks));
+    if (layout.effort.spend(isDue ? PARTITION_EFFORT * layout.eligible.length : PARTITION_EFFORT)) yield;
+  }
+}
+
+/** Returns true if it has planned a move. It tries the preferred leader last, so that the leadership can stay. */
+function spreadOneReplica(
+  layout: Layout,
+  obstacles: Obstacles,
+  partition: PartitionState,
+  racks: ReadonlyMap<string, readonly BrokerState[]>,
+): boolean {
+  let blocked: { readonly from: BrokerState; readonly better: readonly BrokerState[] } | undefined;
+  for (const from of partition.replicas.toReversed()) {
+    if (!from.eligible || !sharesRack(partition, from)) continue;
+    const better = betterLocations(partition, from, racks);
+    const withRoom = better.filter((to) => fitsRepair(to, partition.input.bytes));
+    const to = bestDestination(partition, from, withRoom);
+    if (to !== undefined) {
+      layout.move({ partition, from, to }, 'spread');
+      return true;
+    }
+    if (better.length > 0) blocked ??= { from, better };
+  }
+  if (blocked !== undefined) obstacles.addWithoutRoom(partition, blocked.from, 'spread', blocked.better);
+  return false;
+}
+
+/** Returns the brokers on which the replica would share its rack or its machine with fewer others, and neither with more. */
+function betterLocations(partition: PartitionState, from: BrokerState, racks: ReadonlyMap<string, readonly BrokerState[]>): BrokerState[] {
+  const others = othersOf(partition, from);
+  const sharesMachine = sharedDomainCount('machine', from, others) > 0;
+  const inOwnRack = sharedDomainCount('rack', from, others);
+  const better: BrokerState[] = [];
+  for (const [rack, brokers] of racks) {
+    // Skips whole racks, because in a cluster with fewer racks than replicas every partition comes here in every plan.
+    if (!sharesMachine && others.filter((other) => other.rack === rack).length >= inOwnRack) continue;
+    for (const to of brokers) {
+      const isBetter = keepsSpread(from, to, others) && compareBySharedDomains(to, from, others) < 0;
+      if (isBetter && !partition.replicas.includes(to)) better.push(to);
+    }
+  }
+  return better;
+}
+
+function sharesRack({ replicas }: PartitionState, broker: BrokerState): boolean {
+  return sharedDomainCount('rack', broker, replicas) > 1;
+}
+
+/** Moves a replica into each of a partition's leader racks that has none. */
+export function* coverLeaderRacks(layout: Layout): Sliced {
+  for (const partition of layout.partitions) {
+    const wanted = layout.isMovable(partition) ? wantedLeaderRacks(partition) : [];
+    for (const rack of wanted) {
+      if (!layout.hasRoom) return;
+      if (partition.replicas.some((broker) => broker.rackName === rack)) continue;
+      moveIntoRack(layout, partition, rack);
+      if (layout.effort.spend(layout.eligible.length)) yield;
+    }
+    if (layout.effort.spend(PARTITION_EFFORT)) yield;
+  }
+}
+
+/** Takes a replica that shares its rack if there is one, and the preferred leader last. */
+function moveIntoRack(layout: Layout, partition: PartitionState, rack: string): void {
+  const inRackOf = (broker: BrokerState) => sharedDomainCount('rack', broker, partition.replicas);
+  const spare = partition.replicas.filter((broker) => broker.eligible && !coversLeaderRack(partition, broker));
+  const [from] = spare.reverse().sort((a, b) => inRackOf(b) - inRackOf(a));
+  if (from === undefined) return;
+  const others = othersOf(partition, from);
+  const candidates = layout.eligible.filter(
+    (to) => to.rackName === rack && keepsSpread(from, to, others) && fits(to, partition.input.bytes, BALANCE_FILL_LIMIT),
+  );
+  const to = bestDestination(partition, from, candidates);
+  if (to !== undefined) layout.move({ partition, from, to }, 'leader-rack');
+}

@@ -1,0 +1,66 @@
+/** The planner's input and output. */
+import type { DiskUsage } from '../../base/balancer-status.ts';
+import type { Location } from '../../base/failure-domains.ts';
+import type { BrokerId } from '../../base/ids.ts';
+import type { MoveReason } from '../../base/move-reasons.ts';
+
+/** What a broker can hold. A limit that is not known restricts nothing. */
+export interface BrokerLimits {
+  readonly disk?: DiskUsage | undefined;
+  readonly maxReplicas?: number | undefined;
+}
+
+export interface PlannerBroker extends Location, BrokerLimits {
+  readonly brokerId: BrokerId;
+  /** True if the broker may gain and lose replicas and leaderships. */
+  readonly eligible: boolean;
+  /** True if the broker is not eligible now, but is expected to be again, as after a restart. Default: false. */
+  readonly awaited?: boolean;
+}
+
+export interface PlannerPartition {
+  readonly topic: string;
+  readonly partition: number;
+  /** The brokers of its replicas, the preferred leader first. During a move, the brokers that it is moving to. */
+  readonly replicas: readonly BrokerId[];
+  /** The size of one replica. */
+  readonly bytes: number;
+  /** The largest recent size. Disk usage is evened out by it, so that the cycle of retention causes no moves. Default: `bytes`. */
+  readonly peakBytes?: number | undefined;
+  /** The cost of leading the partition, in any consistent unit. Default: its bytes. */
+  readonly load?: number | undefined;
+  /** True if the partition is counted, but changed only by its `repair`. It may be moving already, or have a replica that is down. */
+  readonly fixed?: boolean;
+  /** True if an operator chose the brokers. The partition then moves only for a repair, or to relieve a full disk. */
+  readonly pinned?: boolean;
+  /** The racks in which its topic prefers leaders, best first. Default: none. */
+  readonly leaderRacks?: readonly string[];
+  /** Set if replicas must be restored or taken off their brokers, and the partition is able to change its members. */
+  readonly repair?: Repair | undefined;
+}
+
+/** The replicas that a partition needs. Each list holds brokers from the partition's `replicas`. */
+export interface Repair {
+  /** Live brokers that have lost their replica. Each gets a new one, or is replaced if it has no room. */
+  readonly rebuild: readonly BrokerId[];
+  /** Brokers that are gone, and whose replica must be restored on another broker. */
+  readonly replace: readonly BrokerId[];
+  /** Brokers that leave the cluster, and whose replica is still intact. */
+  readonly retire: readonly BrokerId[];
+  /** The number of replicas to add, because a recovery gave them up. */
+  readonly add: number;
+  /** Brokers outside `replicas` that still have a complete copy, because the partition is moving away from them. */
+  readonly formerBrokers: readonly BrokerId[];
+  /** Repairs with a lower rank are planned first. */
+  readonly rank: number;
+}
+
+/** A planned change of a partition's brokers, or only of their order. */
+export interface PlannedMove extends PlannerPartition {
+  /** The new brokers, the preferred leader first. */
+  readonly target: readonly BrokerId[];
+  /** The most urgent goal that the move serves. Not set if only the preferred leader changes. */
+  readonly reason?: MoveReason;
+  /** The brokers that keep their position, but get a new replica for a lost one. Not set if there are none. */
+  readonly rebuilt?: readonly BrokerId[];
+}
