@@ -46,6 +46,21 @@ groups:
         annotations:
           summary: 'The p99 commit latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}'
 
+  - name: flotilla-listeners
+    rules:
+      - alert: FlotillaListenerFillsUp
+        expr: flotilla_client_connections >= 0.8 * flotilla_client_connections_max
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Clients hold {{ $value }} connections to listener {{ $labels.listener }} of {{ $labels.instance }}, which is close to the limit {{ $labels.limit }}'
+      - alert: FlotillaListenerFull
+        expr: flotilla_client_connections{limit!="max.connections.per.ip"} >= flotilla_client_connections_max
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Listener {{ $labels.listener }} of {{ $labels.instance }} has reached the limit {{ $labels.limit }}, and refuses new clients'
+
   - name: flotilla-replicas
     rules:
       - alert: FlotillaUnderReplicated

@@ -10,6 +10,7 @@ import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
 import { MetadataStore } from '../metadata/view.ts';
 import type { Replica } from '../raft/types.ts';
 import { Audit } from './access/authorization/audit.ts';
+import type { BrokerAuthorizer } from './access/authorization/broker-authorizer.ts';
 import { Logins } from './access/logins/logins.ts';
 import { Quotas } from './access/quotas/quotas.ts';
 import { openAccess } from './assembly/access.ts';
@@ -82,9 +83,13 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
   try {
     const operations = Promise.withResolvers<BrokerOperations>();
     const { listeners } = options.config;
-    const service = gate(withRequestQuota(dispatcher, { quotas, environment: options.environment }), logins, () => [
-      ...(broker?.addresses.values() ?? []),
-    ]);
+    const addresses = () => [...(broker?.addresses.values() ?? [])];
+    const service = gate(
+      withRequestQuota(dispatcher, { quotas, environment: options.environment }),
+      logins,
+      addresses,
+      () => broker?.authorizer,
+    );
     const served = await options.serve({ listeners, service, logins, quotas, operations: operations.promise, log: options.log });
     parts.add('listeners', {
       stop: (leftMs) => {
@@ -166,6 +171,8 @@ class RunningBroker implements Broker {
     return {
       ready: this.readiness.ready,
       connections: served.connections,
+      connectionUsage: served.usage?.() ?? [],
+      connectionRefusals: served.refusals?.() ?? [],
       requests: dispatcher.requests,
       logins: logins.counts,
       certificates: options.certificates?.() ?? [],
@@ -190,6 +197,10 @@ class RunningBroker implements Broker {
 
   get replicas(): Iterable<Replica> {
     return this.#assembly?.assemblyContext.host.replicas ?? [];
+  }
+
+  get authorizer(): BrokerAuthorizer | undefined {
+    return this.#assembly?.hosted.broker.authorizer;
   }
 
   get scrubber(): Scrubber | undefined {
@@ -229,6 +240,7 @@ class RunningBroker implements Broker {
       quotas,
       parts,
       advertised: this.addresses,
+      connectionUsage: () => this.#listening.served.usage?.() ?? [],
       stopping: () => this.#stopping.signal.aborted,
       refused: (error) => this.#refused(error),
     });

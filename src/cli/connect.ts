@@ -1,4 +1,5 @@
 /** Connects the SDK's client for the command line: with all codecs, no log except for waits and skips, and errors that refer to flags. */
+import { NO_ROOM_FOR_CONNECTION } from '../base/connection-usage.ts';
 import { silentLogger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { type Client, type ClientLogger, connect } from '../client/index.ts';
@@ -13,9 +14,19 @@ export async function connectCluster(
   notify: (text: string) => void = () => {},
 ): Promise<Client> {
   try {
-    return await connect({ bootstrap, tls, sasl, clientId, signal, codecs: nativeCompressions, logger: waitLogger(notify) });
+    return await connect({
+      bootstrap,
+      tls,
+      sasl,
+      clientId,
+      administrator: true,
+      signal,
+      codecs: nativeCompressions,
+      logger: waitLogger(notify),
+    });
   } catch (error) {
     if (!(error instanceof FlotillaError) || error.code !== 'BROKER_NOT_AVAILABLE') throw error;
+    if (error.message.includes(NO_ROOM_FOR_CONNECTION)) throw error;
     throw new FlotillaError('BROKER_NOT_AVAILABLE', `No broker answers at ${bootstrap}.`, { cause: error });
   }
 }

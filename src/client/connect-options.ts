@@ -8,6 +8,7 @@ import { readTls, type TlsOptions, type TlsSettings } from './options/tls.ts';
 import {
   abortSignal,
   duration,
+  flag,
   invalidOption,
   listOf,
   type OptionReader,
@@ -32,6 +33,11 @@ export interface ClientOptions {
   readonly sasl?: SaslOptions | undefined;
   /** The client's name, at most 255 characters. Quotas, the audit log and consumer groups use it. Default: none. */
   readonly clientId?: string | undefined;
+  /**
+   * Lets `client.admin` reach a broker whose listener is full, through a few connections that are reserved for administrators. Set it only
+   * in tools for operators. With an authorizer, the user needs `describe` or `alter-configs` on the cluster. Default: false.
+   */
+  readonly administrator?: boolean | undefined;
   /** Aborts the connection attempt. It has no effect once the client is connected. */
   readonly signal?: AbortSignal | undefined;
   /** How long to wait for a broker before failing with BROKER_NOT_AVAILABLE, in milliseconds. Default: 10,000. */
@@ -139,4 +145,5 @@ const readsWith = (observer: Pick<Observer, 'warnOnce'>): OptionReaders<Given> =
   ssl: (value, name) => readTls(observer, value, name) ?? false,
   sasl: (value, name) => readSasl(observer, value, name),
   clientId,
+  administrator: flag,
 });

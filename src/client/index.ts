@@ -1,4 +1,6 @@
 /** `@flotilla/client`: the SDK's public exports. */
+
+export type { ConnectionHolder, ConnectionUsage } from '../base/connection-usage.ts';
 export type { LogFields } from '../base/environment.ts';
 export { type ErrorCode, FlotillaError } from '../base/errors.ts';
 export { type MissedTicks, SCHEDULE_HEADER, TICK_HEADER } from '../base/schedules.ts';

@@ -2,6 +2,8 @@
 import type { IncomingMessage, Server, ServerOptions } from 'node:http';
 import { constants, type IncomingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
+import { FlotillaError } from '../base/errors.ts';
+import { type ConnectionSlot, slotOf } from '../port/connection-slot.ts';
 import type { Http2Connection } from '../port/http2-requests.ts';
 import { isEncrypted } from '../port/tls.ts';
 import { HttpError } from './errors.ts';
@@ -10,13 +12,17 @@ import { requestOn, StreamResponse } from './http2.ts';
 import { OriginPolicy, preflightHeaders } from './origin-policy.ts';
 import { respond, send } from './respond.ts';
 import type { HttpOptions, HttpResponse } from './routes.ts';
-import { refusal } from './routes.ts';
+import { HTTP_CONNECTIONS_LIMIT, refusal } from './routes.ts';
 import { MAX_CONNECTIONS, nodeHttp, REQUEST_TIMEOUT_MS } from './server.ts';
 
 /** How long a connection that has used the API stays open without a request. Clients keep theirs in pools. */
 const KEEP_ALIVE_MS = 65_000;
 /** The limit on unanswered requests per connection. A client could otherwise send requests without reading any response. */
 const MAX_PIPELINED = 32;
+/** The paths that orchestrators and Prometheus poll on brokers and workers. They are served beyond the limits on connections. */
+const PROBE_PATHS = new Set(['/livez', '/healthz', '/readyz', '/health', '/metrics']);
+/** How many connections or HTTP/2 requests may exceed the limit on HTTP connections, so that probes get through. */
+const PROBE_RESERVE = 64;
 /** At shutdown, the time that an API client has to read its last response or close its WebSocket. */
 const FAREWELL_MS = 500;
 
@@ -38,6 +44,8 @@ export class HttpConnections {
   readonly #exchanges: Exchanges | undefined;
   readonly #server: Server;
   readonly #open = new Map<Socket, Connection>();
+  /** The connections that arrived beyond the limit on HTTP connections, oldest first. They get answers only to probes. */
+  readonly #overLimit = new Set<Connection>();
   readonly #closed = Promise.withResolvers<void>();
   /** The open requests on HTTP/2 connections. Each counts as a connection, because it costs as much. */
   #streams = 0;
@@ -58,11 +66,13 @@ export class HttpConnections {
 
   take(socket: Socket): void {
     if (socket.destroyed) return;
-    if (!this.#hasCapacity) {
+    if (this.#isClosing) {
       socket.destroy();
       return;
     }
-    this.#add(socket);
+    const isOverLimit = this.size >= this.#maxSize;
+    const connection = this.#add(socket);
+    if (isOverLimit) this.#addOverLimit(connection);
     this.#server.emit('connection', socket);
     socket.resume();
   }
@@ -70,7 +80,8 @@ export class HttpConnections {
   takeStream(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, shared: Http2Connection): void {
     const { socket } = shared;
     if (stream.destroyed || stream.closed || socket.destroyed) return;
-    if (!this.#hasCapacity) {
+    const reserve = isProbe(headers[':path'] ?? '/') ? PROBE_RESERVE : 0;
+    if (this.#isClosing || this.size >= this.#maxSize + reserve) {
       stream.close(constants.NGHTTP2_REFUSED_STREAM);
       return;
     }
@@ -80,27 +91,41 @@ export class HttpConnections {
     this.#handle(socket, requestOn(stream, headers, socket), new StreamResponse(stream));
   }
 
-  get #hasCapacity(): boolean {
-    return !this.#isClosing && this.#open.size + this.#streams < (this.#site?.maxConnections ?? MAX_CONNECTIONS);
+  /** The number of connections and HTTP/2 requests that count against the limit on HTTP connections. */
+  get size(): number {
+    return this.#open.size - this.#overLimit.size + this.#streams;
   }
 
-  #add(socket: Socket, shared?: Http2Connection): void {
+  get #maxSize(): number {
+    return this.#site?.maxConnections ?? MAX_CONNECTIONS;
+  }
+
+  /** A probe sends its request at once, so the oldest connection is the one that is least likely to be a probe's. */
+  #addOverLimit(connection: Connection): void {
+    this.#overLimit.add(connection);
+    const [oldest] = this.#overLimit;
+    if (this.#overLimit.size > PROBE_RESERVE) oldest?.drop();
+  }
+
+  #add(socket: Socket, shared?: Http2Connection): Connection {
     const remove = (): void => {
       clearTimeout(connection.timer);
       socket.off('close', remove);
       this.#open.delete(socket);
+      this.#overLimit.delete(connection);
       this.#closeWhenQuiet();
     };
     const drop = (): void => {
-      if (shared === undefined) return void socket.destroy();
       remove();
-      shared.release();
+      if (shared === undefined) socket.destroy();
+      else shared.release();
     };
     const connection: Connection = { timer: undefined, hasUsedSite: false, waiting: 0, isHttp2: shared !== undefined, drop };
     shared?.claim();
     socket.once('close', remove);
     this.#open.set(socket, connection);
     this.#await(connection);
+    return connection;
   }
 
   /** Lets probes finish, and ends all other requests with an error. Resolves when none is left. */
@@ -128,12 +153,42 @@ export class HttpConnections {
   }
 
   #handle(socket: Socket, request: IncomingMessage, response: HttpResponse, head?: Buffer): void {
-    const { headers, method, url = '/' } = request;
     const connection = this.#open.get(socket);
     if (connection === undefined || (connection.waiting >= MAX_PIPELINED && !connection.isHttp2)) return void socket.destroy();
     if (!this.#isClosing) clearTimeout(connection.timer);
     connection.waiting++;
     response.once('close', () => this.#responded(socket, connection));
+    const slot = slotOf(socket);
+    if (isProbe(request.url ?? '/')) {
+      // A probe may have a place in the reserve, which it must give back.
+      if (this.#overLimit.has(connection) || slot?.isWaiting === true) response.shouldKeepAlive = false;
+      this.#serve(socket, connection, request, response, head);
+      return;
+    }
+    const serveClient = (): void => {
+      const error = this.#overLimit.has(connection) ? this.#overLimitError(slot) : slot?.admitClient();
+      if (error === undefined) this.#serve(socket, connection, request, response, head);
+      else this.#refuseClient(request, response, error);
+    };
+    if (slot?.delay === undefined) serveClient();
+    else void slot.delay.then(serveClient);
+  }
+
+  #overLimitError(slot: ConnectionSlot | undefined): FlotillaError {
+    const limit = this.#site?.role === 'broker' ? HTTP_CONNECTIONS_LIMIT : 'the limit on HTTP connections';
+    return slot?.refuse(limit) ?? new FlotillaError('BROKER_NOT_AVAILABLE', `This listener has reached ${limit}. Try again later.`);
+  }
+
+  /** Answers with status 503, in the error format of the API that was called. */
+  #refuseClient(request: IncomingMessage, response: HttpResponse, error: FlotillaError): void {
+    response.shouldKeepAlive = false;
+    const exchanges = this.#site?.has(request.url ?? '/') ? this.#exchanges : undefined;
+    if (exchanges === undefined) void send(response, refusal(503, error.message));
+    else exchanges.refuse(request, response, new HttpError(503, error.code, error.message));
+  }
+
+  #serve(socket: Socket, connection: Connection, request: IncomingMessage, response: HttpResponse, head: Buffer | undefined): void {
+    const { headers, method, url = '/' } = request;
     const exchanges = this.#site?.has(url) ? this.#exchanges : undefined;
     const refused = this.#rules.refusalOf(headers, isEncrypted(socket) ? 'https' : 'http', this.#site?.isPublic(request) === true);
     const sharing = this.#rules.corsHeadersFor(headers);
@@ -165,4 +220,9 @@ export class HttpConnections {
   #closeWhenQuiet(): void {
     if (this.#isClosing && [...this.#open.values()].every(({ waiting }) => waiting === 0)) this.#closed.resolve();
   }
+}
+
+function isProbe(url: string): boolean {
+  const [path = ''] = url.split('?', 1);
+  return PROBE_PATHS.has(path);
 }

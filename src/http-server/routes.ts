@@ -6,6 +6,9 @@ import type { Logger } from '../base/environment.ts';
 /** How a request of HTTP/1.1 begins. */
 export const METHODS = ['GET ', 'HEAD ', 'POST ', 'PUT ', 'DELETE ', 'OPTIONS ', 'PATCH ', 'TRACE ', 'CONNECT '];
 
+/** The setting that limits the HTTP connections to each of a broker's listeners. */
+export const HTTP_CONNECTIONS_LIMIT = 'flotilla.http.max.connections';
+
 /** The part of Node's `ServerResponse` that both versions of HTTP have. */
 export interface HttpResponse extends Writable {
   shouldKeepAlive: boolean;

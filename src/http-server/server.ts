@@ -1,6 +1,7 @@
 /** HTTP on a dedicated listener: `flotilla.http.listener`. */
+import type { Server } from 'node:http';
 import { createRequire } from 'node:module';
-import type { AddressInfo } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import { respond } from './respond.ts';
 import type { HttpRoutes } from './routes.ts';
@@ -26,7 +27,7 @@ export async function serveHttp(at: { readonly host: string; readonly port: numb
   const server = nodeHttp.createServer({ requestTimeout: REQUEST_TIMEOUT_MS, headersTimeout: REQUEST_TIMEOUT_MS }, (request, response) => {
     void respond(request, response, routes);
   });
-  server.maxConnections = MAX_CONNECTIONS;
+  limitConnections(server);
   await new Promise<void>((resolve, reject) => {
     server.once('error', (error) => {
       reject(new FlotillaError('LISTENER', `flotilla.http.listener cannot listen on ${at.host}:${at.port}: ${sentenceOf(error)}`));
@@ -42,4 +43,29 @@ export async function serveHttp(at: { readonly host: string; readonly port: numb
       return closed;
     },
   };
+}
+
+/**
+ * Keeps at most MAX_CONNECTIONS open. A new connection replaces the oldest one that waits for no response, so that idle connections
+ * cannot lock probes out.
+ */
+function limitConnections(server: Server): void {
+  /** The number of unanswered requests of each connection, oldest connection first. */
+  const open = new Map<Socket, number>();
+  const count = (socket: Socket, change: number): void => {
+    const requests = open.get(socket);
+    if (requests !== undefined) open.set(socket, requests + change);
+  };
+  server.on('connection', (socket) => {
+    open.set(socket, 0);
+    socket.once('close', () => open.delete(socket));
+    if (open.size <= MAX_CONNECTIONS) return;
+    const [replaced] = [...open].find(([, requests]) => requests === 0) ?? [socket];
+    open.delete(replaced);
+    replaced.destroy();
+  });
+  server.on('request', ({ socket }, response) => {
+    count(socket, 1);
+    response.once('close', () => count(socket, -1));
+  });
 }

@@ -1,8 +1,9 @@
 /** HTTP as one of the protocols of a port. It takes HTTP/1.1 connections, and the HTTP/2 requests that gRPC passes on. */
 import type { Socket } from 'node:net';
+import type { ConnectionUsage } from '../base/connection-usage.ts';
 import { type FlotillaError, messageOf } from '../base/errors.ts';
 import type { HttpConnections } from '../http-server/connections.ts';
-import { type HttpOptions, METHODS } from '../http-server/routes.ts';
+import { HTTP_CONNECTIONS_LIMIT, type HttpOptions, METHODS } from '../http-server/routes.ts';
 import type { Http2Requests } from '../port/http2-requests.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
 import { refuseInHttp } from '../port/refusal.ts';
@@ -15,8 +16,11 @@ interface ProtocolOptions extends HttpOptions {
 
 export class HttpProtocol implements Protocol {
   readonly name = 'HTTP';
+  readonly admitsRequests = true;
   readonly #options: ProtocolOptions;
   #connections: Promise<HttpConnections> | undefined;
+  /** The result of `#connections`, once there is one. */
+  #loaded: HttpConnections | undefined;
 
   constructor(options: ProtocolOptions) {
     this.#options = options;
@@ -50,7 +54,13 @@ export class HttpProtocol implements Protocol {
   async #load(): Promise<HttpConnections> {
     const { site, ...options } = this.#options;
     const [{ HttpConnections }, { BrokerSite }] = await Promise.all([import('../http-server/connections.ts'), import('./site.ts')]);
-    return new HttpConnections(options, site && new BrokerSite(site, options.log));
+    this.#loaded = new HttpConnections(options, site && new BrokerSite(site, options.log));
+    return this.#loaded;
+  }
+
+  ownLimit(): Pick<ConnectionUsage, 'limit' | 'open' | 'max'> | undefined {
+    const max = this.#options.site?.config.http.maxConnections;
+    return max === undefined ? undefined : { limit: HTTP_CONNECTIONS_LIMIT, open: this.#loaded?.size ?? 0, max };
   }
 
   refuse(socket: Socket, error: FlotillaError): void {

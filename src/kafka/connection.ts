@@ -5,6 +5,7 @@ import { FlotillaError } from '../base/errors.ts';
 import { type Share, STALLED_MS, UNRESERVED_BYTES } from '../base/request-memory.ts';
 import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import { borrowReads } from '../port/borrowed-reads.ts';
+import { slotOf } from '../port/connection-slot.ts';
 import { SendBatch } from '../port/direct-sends.ts';
 import { certificateSubjectOf } from '../port/tls.ts';
 import { isProduce } from './frame.ts';
@@ -78,12 +79,16 @@ export class KafkaConnection {
     this.#frames = new Frames(config.connections.maxRequestBytes, (head, bytes) => this.#session.checkHead(head, bytes));
     this.#share = memory.requests.open({ isServed: () => this.#session.isAppending, evicted: () => this.#evicted() });
     this.#responses = new ResponseMemory(memory, { isServed: () => !socket.writableNeedDrain, evicted: () => this.#evicted() });
+    const slot = slotOf(socket);
     this.#session = new KafkaSession({
       operations,
       listener,
       host: socket.remoteAddress ?? '',
       port: socket.remotePort,
       certificate: certificateSubjectOf(socket),
+      clientIdChanged: (clientId) => {
+        if (slot !== undefined) slot.clientId = clientId;
+      },
       sendResponse: (parts, sent) => this.#send(parts, sent),
       isBackedUp: () => socket.writableNeedDrain,
       responseMemory: this.#responses,

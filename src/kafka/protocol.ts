@@ -25,7 +25,6 @@ const sharedByBroker = new WeakMap<BrokerOperations, { readonly memory: KafkaMem
 
 export class KafkaProtocol implements Protocol {
   readonly name = 'Kafka';
-  readonly isForClientsOnly = true;
   readonly #options: KafkaProtocolOptions;
   readonly #log: RateLimitedLog;
   readonly #connections = new Map<Socket, KafkaConnection | undefined>();

@@ -30,6 +30,8 @@ export interface SessionOptions {
   readonly port?: number | undefined;
   /** The subject of the client's verified certificate. */
   readonly certificate?: string | undefined;
+  /** Called with the client id of the first request, and again if it changes. */
+  readonly clientIdChanged?: (clientId: string) => void;
   /** Sends one response, including its length prefix. Call `sent` when its bytes are no longer used. */
   readonly sendResponse: (parts: readonly Uint8Array[], sent: () => void) => void;
   /** True while the client is behind in reading responses. Call {@link KafkaSession.resume} when it has caught up. */
@@ -407,6 +409,7 @@ export class KafkaSession implements SessionState {
     const known = this.#caller;
     const isSameLogin = known?.principal === principal && known.byDelegationToken === byDelegationToken && known.claim === claim;
     if (isSameLogin && known.clientId === clientId) return known;
+    this.#options.clientIdChanged?.(clientId);
     this.#caller = { principal, byDelegationToken, claim, host: this.#host, clientId, listener: this.#options.listener };
     return this.#caller;
   }

@@ -24,10 +24,13 @@ export interface AcceptorOptions {
   readonly log: Logger;
 }
 
+/** Gets a connection whose protocol is known. `socket` is the TLS socket if the listener has TLS. */
+type Recognized = (protocol: Protocol, socket: Socket) => void;
+
 interface AcceptedConnection {
   /** `host:port`. */
   readonly from: string;
-  readonly taken: (protocol: Protocol) => boolean;
+  readonly recognized: Recognized;
 }
 
 export class Acceptor {
@@ -44,20 +47,17 @@ export class Acceptor {
     this.#limitedLog = new RateLimitedLog(options.log);
   }
 
-  /** `taken` is called just before a protocol gets the connection, and returns false to refuse it. In every other case it is closed. */
-  receive(socket: Socket, taken: (protocol: Protocol) => boolean): void {
-    const accepted = { from: `${socket.remoteAddress}:${socket.remotePort}`, taken };
+  /** Either calls `recognized`, or closes the connection. */
+  receive(socket: Socket, recognized: Recognized): void {
+    const accepted = { from: `${socket.remoteAddress}:${socket.remotePort}`, recognized };
     const { tls } = this.#options;
     if (tls === undefined) this.#serve(socket, accepted);
     else this.#expectTls(socket, accepted, tls);
   }
 
-  #serve(socket: Socket, { from, taken }: AcceptedConnection): void {
+  #serve(socket: Socket, { from, recognized }: AcceptedConnection): void {
     const callbacks: DetectionCallbacks<Protocol> = {
-      detected: (protocol) => {
-        if (taken(protocol)) protocol.take(socket);
-        else socket.destroy();
-      },
+      detected: (protocol) => recognized(protocol, socket),
       unknown: (first) => {
         const expectsTls = this.#options.tls === undefined && TLS.recognizes(first);
         this.#unknownProtocols.rejected(first, from, expectsTls ? HAS_NO_TLS : undefined);

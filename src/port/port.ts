@@ -1,13 +1,16 @@
 /** The TCP ports of a process. Each serves several protocols, which are detected from the first bytes of a connection. */
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
+import type { ConnectionRefusals, ConnectionUsage } from '../base/connection-usage.ts';
 import type { Logger } from '../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../base/errors.ts';
 import { plainAddress } from '../security/address.ts';
 import { Acceptor } from './acceptor.ts';
-import { ConnectionLimits, type ConnectionSettings } from './connection-limits.ts';
+import { type Capacity, capacityOf } from './capacity.ts';
+import { ClientLimits, type ConnectionSettings } from './client-limits.ts';
+import { ConnectionLimits } from './connection-limits.ts';
+import { attachSlot, serveAsClient } from './connection-slot.ts';
 import type { ServerTls } from './handshake.ts';
 import type { Protocol } from './protocol.ts';
-import { RateLimitedLog } from './rate-limited-log.ts';
 
 export interface Listener {
   readonly name: string;
@@ -23,8 +26,8 @@ export interface PortsOptions {
   /** Returns a listener's TLS settings, or undefined if it has no TLS. */
   readonly tls?: ((listener: Listener) => ServerTls | undefined) | undefined;
   /**
-   * Called once for each new connection with its IP address. Returns how many milliseconds to wait before reading from it. The connection
-   * is closed at once if the delay exceeds 30 s, or if it would have to wait and a tenth of the listener's connections are already waiting.
+   * Called once for each new connection with its IP address. Returns how many milliseconds to wait before serving it as a client. A client
+   * is refused if the delay exceeds 30 s, or if it would have to wait and a tenth of the clients' connections are already waiting.
    */
   readonly admit?: ((host: string) => number) | undefined;
   readonly log: Logger;
@@ -44,6 +47,10 @@ export interface Ports {
   readonly addresses: ReadonlyMap<string, string>;
   /** The number of open connections on all listeners and protocols. */
   readonly connections: number;
+  /** Returns how much of each limit the clients of each listener use. */
+  usage(): ConnectionUsage[];
+  /** Returns how many connections each limit has refused on each listener. */
+  refusals(): ConnectionRefusals[];
   /**
    * Stops accepting connections, lets calls finish until the deadline, then closes the remaining connections. Idle connections are closed
    * sooner.
@@ -51,28 +58,15 @@ export interface Ports {
   close(deadlineMs: number): Promise<void>;
 }
 
-/** A listener's limit if the limit on open files is unknown. */
-const MAX_CONNECTIONS = 10_000;
 const NO_LIMIT = Number.POSITIVE_INFINITY;
 const DEFAULTS: ConnectionSettings = { maxIdleMs: 600_000, max: NO_LIMIT, maxPerAddress: NO_LIMIT, maxByHost: new Map() };
 /** How long connections without a call get to close by themselves. A peer that does not read would never close. */
 const LINGER_MS = 250;
-/**
- * The share of the open file limit for connections. The rest is for segments, the write-ahead log and the state, because a broker that
- * cannot open those must exit.
- */
-const CONNECTIONS_SHARE = 0.25;
-/** The share of a listener's connections that may be delayed, so that they leave room for the others. */
-const HELD_SHARE = 0.1;
-/** The share of a listener's connections that is kept for the protocols of brokers and health probes. */
-const RESERVED_SHARE = 0.05;
-const MAX_HOLD_MS = 30_000;
 
 /** @throws FlotillaError LISTENER if a port cannot be bound. No port is left listening in that case. */
 export async function openPorts(options: PortsOptions): Promise<Ports> {
-  const { listeners, openFileLimit = NO_LIMIT, settings = () => DEFAULTS, log } = options;
-  const maxConnections = openFileLimit === NO_LIMIT ? MAX_CONNECTIONS : Math.floor((openFileLimit * CONNECTIONS_SHARE) / listeners.length);
-  const shared = { maxConnections, settings, limits: new ConnectionLimits(settings, log) };
+  const { listeners, openFileLimit, settings = () => DEFAULTS, log } = options;
+  const shared = { capacity: capacityOf(openFileLimit, listeners.length), settings, clientLimits: new ClientLimits(settings, log) };
   const open: Port[] = [];
   const addresses = new Map<string, string>();
   try {
@@ -90,6 +84,8 @@ export async function openPorts(options: PortsOptions): Promise<Ports> {
     get connections() {
       return open.reduce((sum, port) => sum + port.connections, 0);
     },
+    usage: () => open.flatMap((port) => port.usage()),
+    refusals: () => open.flatMap((port) => port.refusals()),
     close: async (deadlineMs) => {
       await Promise.all(open.map((port) => port.close(deadlineMs)));
     },
@@ -99,9 +95,9 @@ export async function openPorts(options: PortsOptions): Promise<Ports> {
 /** What the ports of a process have in common. */
 interface Shared {
   /** For each listener. */
-  readonly maxConnections: number;
+  readonly capacity: Capacity;
   readonly settings: () => ConnectionSettings;
-  readonly limits: ConnectionLimits;
+  readonly clientLimits: ClientLimits;
 }
 
 /** Owns the listening socket, so that listen errors come straight from the system and every socket is known at shutdown. */
@@ -112,22 +108,18 @@ class Port {
   readonly #server: Server;
   readonly #acceptor: Acceptor;
   readonly #admit: PortsOptions['admit'];
-  readonly #shared: Shared;
-  readonly #isLimited: boolean;
-  readonly #limitedLog: RateLimitedLog;
+  readonly #limits: ConnectionLimits;
   readonly #sockets = new Set<Socket>();
   /** Sockets that no protocol has taken yet. */
   readonly #new = new Set<Socket>();
-  readonly #held = new Set<Socket>();
 
   constructor(listener: Listener, { protocols, tls, admit, unlimited, log }: PortsOptions, shared: Shared) {
     this.#listener = listener;
     this.#protocols = protocols(listener);
     this.#log = log;
     this.#admit = admit;
-    this.#shared = shared;
-    this.#isLimited = unlimited?.has(listener.name) !== true;
-    this.#limitedLog = new RateLimitedLog(log);
+    const configured = unlimited?.has(listener.name) === true ? undefined : shared.clientLimits;
+    this.#limits = new ConnectionLimits({ listener: listener.name, capacity: shared.capacity, configured, log });
     const maxIdleMs = () => shared.settings().maxIdleMs;
     this.#acceptor = new Acceptor({ listener: listener.name, protocols: this.#protocols, tls: tls?.(listener), maxIdleMs, log });
     this.#server = createServer({ noDelay: true, pauseOnConnect: true }, (socket) => this.#accept(socket));
@@ -135,6 +127,14 @@ class Port {
 
   get connections(): number {
     return this.#sockets.size;
+  }
+
+  usage(): ConnectionUsage[] {
+    return this.#limits.usage(this.#protocols);
+  }
+
+  refusals(): ConnectionRefusals[] {
+    return this.#limits.refusals();
   }
 
   /** Resolves with `host:port`. */
@@ -164,6 +164,7 @@ class Port {
     };
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     for (const socket of this.#new) socket.destroy();
+    this.#limits.closeDelayed();
     void Promise.all(this.#protocols.map((protocol) => protocol.close())).then(linger);
     await Promise.race([closed, over.promise]);
     clearTimeout(timer);
@@ -173,60 +174,21 @@ class Port {
   }
 
   #accept(socket: Socket): void {
-    const listener = this.#listener.name;
-    const taken = this.#shared.limits.add(socket, { listener, max: this.#shared.maxConnections, isLimited: this.#isLimited });
-    if (typeof taken === 'string') {
-      this.#logRefusal(socket, taken);
-      socket.destroy();
-      return;
-    }
+    const slot = this.#limits.accept(socket, this.#admit?.(plainAddress(socket.remoteAddress ?? '')) ?? 0);
+    if (slot === undefined) return;
     this.#sockets.add(socket);
     this.#new.add(socket);
     socket.on('close', () => {
       this.#sockets.delete(socket);
       this.#new.delete(socket);
     });
-    socket.on('error', (error) => this.#log.debug('connection.failed', { listener, error: error.message }));
-    const receive = (): void =>
-      this.#acceptor.receive(socket, (protocol) => {
-        this.#new.delete(socket);
-        taken();
-        const isRefused = protocol.isForClientsOnly === true && this.#isNearlyFull;
-        if (isRefused) this.#logRefusal(socket, 'the limit on open files');
-        return !isRefused;
-      });
-    const holdMs = this.#admit?.(plainAddress(socket.remoteAddress ?? '')) ?? 0;
-    if (holdMs > 0) this.#hold(socket, holdMs, receive);
-    else receive();
-  }
-
-  /** Connections that have not spoken yet do not count, because they are replaced when the listener is full. */
-  get #isNearlyFull(): boolean {
-    const { maxConnections } = this.#shared;
-    return this.#sockets.size - this.#new.size > maxConnections - Math.floor(maxConnections * RESERVED_SHARE);
-  }
-
-  #logRefusal({ remoteAddress, remotePort }: Socket, limit: string): void {
-    this.#limitedLog.warn('connection.over-limit', limit, { listener: this.#listener.name, from: `${remoteAddress}:${remotePort}`, limit });
-  }
-
-  #hold(socket: Socket, holdMs: number, then: () => void): void {
-    if (
-      holdMs > MAX_HOLD_MS ||
-      this.#held.size >= Math.ceil(Math.min(this.#shared.maxConnections, this.#shared.settings().max) * HELD_SHARE)
-    ) {
-      this.#log.debug('connection.dropped', { listener: this.#listener.name, from: `${socket.remoteAddress}:${socket.remotePort}` });
-      socket.destroy();
-      return;
-    }
-    const timer = setTimeout(() => {
-      this.#held.delete(socket);
-      then();
-    }, holdMs);
-    this.#held.add(socket);
-    socket.once('close', () => {
-      clearTimeout(timer);
-      this.#held.delete(socket);
+    socket.on('error', (error) => this.#log.debug('connection.failed', { listener: this.#listener.name, error: error.message }));
+    this.#acceptor.receive(socket, (protocol, decrypted) => {
+      this.#new.delete(socket);
+      slot.markTaken(protocol.family ?? protocol.name);
+      attachSlot(decrypted, slot);
+      if (protocol.admitsRequests === true) protocol.take(decrypted);
+      else serveAsClient(decrypted, () => protocol.take(decrypted));
     });
   }
 }

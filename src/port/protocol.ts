@@ -1,12 +1,20 @@
 /** The interface between a port and its protocols. */
 import type { Socket } from 'node:net';
+import type { ConnectionUsage } from '../base/connection-usage.ts';
 import type { FlotillaError } from '../base/errors.ts';
 
 /** To add a protocol, implement this and list it where a broker's ports are assembled (src/server/compose.ts). */
 export interface Protocol {
   readonly name: string;
-  /** True if neither brokers nor health probes speak it. Its clients then cannot take a listener's last connections. Default: false. */
-  readonly isForClientsOnly?: boolean;
+  /** The name under which health lists the connections, if the protocol is a variant of another. Default: `name`. */
+  readonly family?: string;
+  /**
+   * True if brokers, probes or administrators speak the protocol. It then also gets connections that are beyond a limit, and must ask their
+   * slot (connection-slot.ts) before it serves a request. Default: false, so it gets only connections that were admitted as a client's.
+   */
+  readonly admitsRequests?: boolean;
+  /** Returns the use of a limit that the protocol enforces itself. `limit` is the name of its setting. */
+  ownLimit?(): Pick<ConnectionUsage, 'limit' | 'open' | 'max'> | undefined;
   /** Returns whether a connection that begins with these bytes uses this protocol, or undefined if more bytes are needed. */
   recognizes(first: Buffer): boolean | undefined;
   /** Takes a connection from its first byte. The port closes it at shutdown if it is still open. */

@@ -5,7 +5,7 @@ import { RateLimitedLog } from '../port/rate-limited-log.ts';
 import type { DialOptions } from './client-tls.ts';
 import { GrpcChannel } from './grpc-channel.ts';
 import { singleStreamChannel } from './single-stream/channel.ts';
-import type { Dial } from './types.ts';
+import { type Dial, ROLE_HEADER, withHeaders } from './types.ts';
 
 /**
  * `tlsOf` returns a listener's TLS options, if it has any. A failed handshake is logged once a minute for each address. Callers get
@@ -21,7 +21,7 @@ export function brokerDials(tlsOf: (listener: string) => DialOptions['tls'], log
     },
   });
   return {
-    connect: (address, listener) => new GrpcChannel(address, dialing(address, listener)),
+    connect: (address, listener) => withHeaders(new GrpcChannel(address, dialing(address, listener)), { [ROLE_HEADER]: 'broker' }),
     // Each lane has its own connection, so that heartbeats do not queue behind appends.
     connectLane: (address, listener) => singleStreamChannel(address, dialing(address, listener)),
   };

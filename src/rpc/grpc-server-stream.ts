@@ -8,6 +8,7 @@ export interface ServerStreamOptions {
   readonly listener: string;
   /** See {@link CallContext.certificate}. */
   readonly certificate: string | undefined;
+  readonly connection?: CallContext['connection'];
   readonly loggedIn?: CallContext['loggedIn'];
   /** False for server streaming, in which the caller's half-close has no meaning. */
   readonly reportsHalfClose: boolean;
@@ -42,6 +43,7 @@ export class ServerStream implements RpcStream<Message> {
       peer: duplex.getPeer(),
       certificate: this.options.certificate,
       loggedIn: this.options.loggedIn,
+      connection: this.options.connection,
       signal: this.abort.signal,
     };
     // gRPC emits `cancelled` whenever the stream closes without our status, and then destroys it, so `close` always follows.

@@ -3,6 +3,7 @@ import type { Message } from '@bufbuild/protobuf';
 import { type handleBidiStreamingCall, Server, type ServerReadableStream, type ServerUnaryCall, type sendUnaryData } from '@grpc/grpc-js';
 import type { Logger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
+import { type ConnectionSlot, slotOf } from '../port/connection-slot.ts';
 import type { Http2Requests } from '../port/http2-requests.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
 import { CallCertificates } from './grpc-certificates.ts';
@@ -30,6 +31,7 @@ export interface GrpcOptions {
 /** Serves `service` over gRPC on the connections that it is given. */
 export class GrpcProtocol implements Protocol {
   readonly name = 'gRPC';
+  readonly admitsRequests = true;
   private readonly listener: string;
   private readonly log: Logger;
   private readonly grpc: Server;
@@ -38,6 +40,8 @@ export class GrpcProtocol implements Protocol {
   private readonly certificates = new CallCertificates();
   /** Undefined if the listener requires no login. */
   private readonly deadlines: LoginDeadlines | undefined;
+  /** The slots of the open connections, by `CallContext.peer`, which is all that gRPC reveals of a call's connection. */
+  private readonly slots = new Map<string, ConnectionSlot>();
   private calls = 0;
   private onIdle: (() => void) | undefined;
 
@@ -64,6 +68,7 @@ export class GrpcProtocol implements Protocol {
   }
 
   take(socket: Socket): void {
+    this.rememberSlot(socket);
     this.certificates.add(socket);
     this.deadlines?.add(socket);
     this.sessions.add(socket);
@@ -84,6 +89,16 @@ export class GrpcProtocol implements Protocol {
     return promise;
   }
 
+  private rememberSlot(socket: Socket): void {
+    const slot = slotOf(socket);
+    if (slot === undefined) return;
+    const peer = `${socket.remoteAddress}:${socket.remotePort}`;
+    this.slots.set(peer, slot);
+    socket.once('close', () => {
+      if (this.slots.get(peer) === slot) this.slots.delete(peer);
+    });
+  }
+
   private notifyIfIdle(): void {
     if (this.calls > 0 || this.streams.size > 0) return;
     this.onIdle?.();
@@ -98,10 +113,12 @@ export class GrpcProtocol implements Protocol {
       incoming.on('cancelled', () => abort.abort(CALL_ENDED));
       const headers = incoming.metadata.getMap() as Record<string, string>;
       const certificate = this.certificates.subjectOf(incoming);
+      const peer = incoming.getPeer();
       const context: CallContext = {
         listener: this.listener,
         headers,
-        peer: incoming.getPeer(),
+        peer,
+        connection: this.slots.get(peer),
         certificate,
         loggedIn: this.deadlines?.lift,
         signal: abort.signal,
@@ -142,6 +159,7 @@ export class GrpcProtocol implements Protocol {
       const stream = new ServerStream(duplex, {
         listener: this.listener,
         certificate: this.certificates.subjectOf(duplex),
+        connection: this.slots.get(duplex.getPeer()),
         loggedIn: this.deadlines?.lift,
         reportsHalfClose: method.methodKind !== 'server_streaming',
         failed: (error) => this.failed(key, error),

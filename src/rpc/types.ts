@@ -37,6 +37,22 @@ export const LOGIN_ID_HEADER = 'flotilla-login-id';
 /** On any call, the client id, percent-encoded. Quotas and the audit log use it. */
 export const CLIENT_ID_HEADER = 'flotilla-client-id';
 
+/**
+ * On any call, `administrator` or `broker`. The caller asks for the connections that a full listener reserves for that role. It grants no
+ * rights, and the broker ignores it unless the caller's login or listener supports the claim.
+ */
+export const ROLE_HEADER = 'flotilla-role';
+
+/** Returns a channel that adds the headers to every call and stream. */
+export function withHeaders(channel: RpcChannel, headers: Readonly<Record<string, string>>): RpcChannel {
+  return {
+    address: channel.address,
+    unary: (method, request, options) => channel.unary(method, request, { ...options, headers: { ...options.headers, ...headers } }),
+    stream: (method, receiver, options) => channel.stream(method, receiver, { ...options, headers: { ...options.headers, ...headers } }),
+    close: () => channel.close(),
+  };
+}
+
 export interface StreamOptions {
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
@@ -137,8 +153,19 @@ export interface CallContext {
   readonly loggedIn?: ((peer: string) => void) | undefined;
   /** The authenticated identity of the caller. The broker adds it before a handler sees the call. Undefined without authentication. */
   readonly login?: CallLogin | undefined;
+  /** Undefined if the transport has no limits on connections, as in a simulation. */
+  readonly connection?: CallConnection | undefined;
   /** Aborts when the caller is gone or its deadline has passed. */
   readonly signal: AbortSignal;
+}
+
+/** The standing of a call's connection with the listener's limits. `ConnectionSlot` in src/port describes the members. */
+export interface CallConnection {
+  clientId: string;
+  readonly delay: Promise<void> | undefined;
+  admitClient(): Error | undefined;
+  admitBroker(): Error | undefined;
+  admitAdministrator(): void;
 }
 
 export function unaryHandler<M extends DescMethod>(

@@ -71,6 +71,8 @@ export class BrokerTls {
       get connections() {
         return ports.connections;
       },
+      usage: () => ports.usage(),
+      refusals: () => ports.refusals(),
       close(deadlineMs) {
         isOpen = false;
         clearTimeout(timer);

@@ -88,12 +88,12 @@ describe('a web page that somebody has open', () => {
   });
 });
 
-it('there are 64 connections at most', async () => {
+it('64 connections are served at most, and a further one is told why it is not', async () => {
   const callers = Array.from({ length: 64 }, () => new Caller(port, get('/a', LOCAL)));
   await Promise.all(callers.map((caller) => caller.hears('first')));
-  expect(await new Caller(port, get('/a', LOCAL)).closed).toBe('');
+  expect(await new Caller(port, get('/a', LOCAL)).closed).toMatch(/^HTTP\/1.1 503 .*the limit on HTTP connections/s);
   callers[0]!.socket.destroy();
-  while (ports.connections === 64) await new Promise(setImmediate);
+  while (ports.connections >= 64) await new Promise(setImmediate);
   const next = new Caller(port, get('/a', LOCAL));
   await next.hears('first');
   for (const { socket } of [...callers, next]) socket.destroy();

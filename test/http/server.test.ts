@@ -1,9 +1,10 @@
 import { once } from 'node:events';
 import { get } from 'node:http';
+import { connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { HttpRequest } from '../../src/http-server/routes.ts';
-import { type HttpServer, serveHttp } from '../../src/http-server/server.ts';
+import { type HttpServer, MAX_CONNECTIONS, serveHttp } from '../../src/http-server/server.ts';
 
 let server: HttpServer;
 let asked: HttpRequest[];
@@ -84,4 +85,19 @@ describe('the server for probes and metrics', () => {
     server = await serveHttp({ host: '127.0.0.1', port }, {});
     expect(server.port).toBe(port);
   });
+});
+
+test('idle connections make room for a probe, and one that waits for its response stays', async () => {
+  const url = `http://127.0.0.1:${server.port}`;
+  get(`${url}/waits`, { agent: false }).on('error', () => {});
+  const { signal } = await waiting.promise;
+  const idle = [];
+  for (let count = 1; count < MAX_CONNECTIONS; count++) {
+    idle.push(connect(server.port, '127.0.0.1').on('error', () => {}));
+    await once(idle.at(-1)!, 'connect');
+  }
+  const replaced = once(idle[0]!, 'close');
+  expect(await (await fetch(`${url}/text`)).text()).toBe('hello');
+  await replaced;
+  expect(signal.aborted).toBe(false);
 });

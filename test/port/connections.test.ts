@@ -1,14 +1,16 @@
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
-import { type ConnectionSettings, SAFE_MS } from '../../src/port/connection-limits.ts';
+import type { ConnectionSettings } from '../../src/port/client-limits.ts';
+import { SAFE_MS } from '../../src/port/client-pool.ts';
 import { openPorts, type Ports } from '../../src/port/port.ts';
 import { Caller, Echo, portWith, Received } from './echo-protocol.ts';
 
 let ports: Ports | undefined;
 afterEach(() => ports?.close(0));
 
-test('all protocols together may use a quarter of the open file limit, and each closed connection makes room for another', async () => {
-  const opened = await portWith({ protocols: () => [new Echo('a', 'A '), new Echo('b', 'B ')], log: silentLogger, openFileLimit: 8 });
+test('all protocols together may use a share of the open file limit, and each closed connection makes room for another', async () => {
+  // A quarter of the files is four connections, of which clients get half.
+  const opened = await portWith({ protocols: () => [new Echo('a', 'A '), new Echo('b', 'B ')], log: silentLogger, openFileLimit: 16 });
   ports = opened.ports;
   const open = async (word: string) => {
     const caller = new Caller(opened.port, word);
@@ -22,13 +24,13 @@ test('all protocols together may use a quarter of the open file limit, and each 
     const { socket } = held.shift()!.caller;
     if (round % 3 === 0) socket.end();
     else socket.resetAndDestroy();
-    while (ports.connections === 2) await new Promise(setImmediate);
+    while (ports.connections >= 2) await new Promise(setImmediate);
     held.push(await open(word));
     expect(held.map(({ served }) => served)).toEqual([true, true]);
   }
   // A connection that has sent nothing counts too.
   held.shift()!.caller.socket.destroy();
-  while (ports.connections === 2) await new Promise(setImmediate);
+  while (ports.connections >= 2) await new Promise(setImmediate);
   const silent = new Caller(opened.port);
   while (ports.connections === 1) await new Promise(setImmediate);
   expect((await open('A ')).served).toBe(false);

@@ -186,8 +186,8 @@ test('connections that `admit` delays are served later, are limited in number, a
   const echo = new Echo('echo', 'hi');
   const holds = [5000, 20_000, 5000, 0];
   const admit = vi.fn((_host: string) => holds.shift() as number);
-  // The limit allows 20 connections, of which 2 may wait.
-  const { ports, port } = await serve({}, { tls: undefined, protocols: () => [echo], admit, openFileLimit: 80 });
+  // The limit allows clients 20 connections, of which 2 may wait.
+  const { ports, port } = await serve({}, { tls: undefined, protocols: () => [echo], admit, openFileLimit: 160 });
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   onTestFinished(() => void vi.useRealTimers());
   const [short, long, dropped, free] = holds.map(() => new Caller(port, 'hi')) as [Caller, Caller, Caller, Caller];

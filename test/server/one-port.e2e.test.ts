@@ -57,18 +57,15 @@ it('serves records, health and metrics, and logs connections that it refuses', a
   ]);
 });
 
-it('limits connections of all protocols together to a quarter of the open-file limit', async () => {
+it('limits connections of all protocols together to a quarter of the open-file limit, and still answers probes', async () => {
   const before = await connections();
   const silent = Array.from({ length: 5 }, () => open());
   await until(async () => (await connections()) === before + 5);
-  const more = Array.from({ length: OPEN_FILES / 4 }, () => open('GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n'));
-  const answered = await Promise.all(
-    more.map((socket) => new Promise<number>((resolve) => socket.once('data', () => resolve(1)).once('close', () => resolve(0)))),
-  );
-  expect(answered.reduce((sum, each) => sum + each)).toBeLessThan(more.length);
+  const more = Array.from({ length: OPEN_FILES }, () => open());
+  await closed(more[OPEN_FILES / 2]!);
+  expect(await connections()).toBeLessThanOrEqual(OPEN_FILES / 4);
   for (const socket of [...silent, ...more]) socket.destroy();
-  // While the broker is at its connection limit, it answers no requests.
-  await until(async () => (await connections().catch(() => undefined)) === before);
+  await until(async () => (await connections()) === before);
 });
 
 it('shuts down cleanly while connections of all kinds are open', async () => {

@@ -6,6 +6,7 @@ import { PeerChannel } from '../access/brokers/peer-channel.ts';
 import { BrokerProof } from '../access/brokers/proof.ts';
 import { RefusalLog } from '../access/brokers/refusals.ts';
 import type { Logins } from '../access/logins/logins.ts';
+import { type ConnectionGateOptions, withConnectionLimits } from '../rpc/connection-gate.ts';
 import { LoginGate } from '../rpc/login-gate.ts';
 import type { BrokerOptions } from './options.ts';
 
@@ -13,7 +14,12 @@ export interface Access {
   readonly connect: Connect;
   readonly connectLane: Connect;
   /** `addresses` returns this broker's advertised addresses. */
-  gate(service: RpcService, logins: Logins, addresses: () => readonly string[]): RpcService;
+  gate(
+    service: RpcService,
+    logins: Logins,
+    addresses: () => readonly string[],
+    authorizer: ConnectionGateOptions['authorizer'],
+  ): RpcService;
 }
 
 export function openAccess(options: BrokerOptions, metadata: MetadataView): Access {
@@ -29,9 +35,10 @@ export function openAccess(options: BrokerOptions, metadata: MetadataView): Acce
   return {
     connect: through(options.connect),
     connectLane: through(options.connectLane ?? options.connect),
-    gate(service, logins, addresses) {
+    gate(service, logins, addresses, authorizer) {
       const brokers = new BrokerCheck({ config, metadata, proof, addresses, ownSubject });
-      return new LoginGate({ service, security, logins, brokers, environment, refusals: new RefusalLog(environment, log) });
+      const limited = withConnectionLimits(service, { trustsNetwork: (listener) => brokers.trustsNetwork(listener), authorizer });
+      return new LoginGate({ service: limited, security, logins, brokers, environment, refusals: new RefusalLog(environment, log) });
     },
   };
 }

@@ -1,5 +1,6 @@
 /** The foundation for the rest of a broker: storage, metadata, current settings and Raft. */
 
+import type { ConnectionUsage } from '../../base/connection-usage.ts';
 import { DecisionHold } from '../../base/decision-hold.ts';
 import type { StateStore } from '../../base/environment.ts';
 import { type FlotillaError, messageOf } from '../../base/errors.ts';
@@ -39,6 +40,8 @@ export interface AssemblyOptions {
   readonly parts: Parts;
   /** The advertised addresses, by listener name. */
   readonly advertised: ReadonlyMap<string, string>;
+  /** Returns how much of each connection limit the listeners' clients use. */
+  readonly connectionUsage: () => readonly ConnectionUsage[];
   readonly stopping: () => boolean;
   /** See RegistrationOptions. */
   readonly refused: (error: FlotillaError) => void;

@@ -1,5 +1,6 @@
 /** The dependencies that are injected into a broker: everything that is impure or belongs to a transport. */
 import type { Compute } from '../../base/compute.ts';
+import type { ConnectionRefusals, ConnectionUsage } from '../../base/connection-usage.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import type { AuditOutput, Disk, Environment, Logger, LogLevel, StateStore } from '../../base/environment.ts';
 import type { BrokerId } from '../../base/ids.ts';
@@ -99,5 +100,8 @@ export interface BoundListeners {
   readonly addresses: ReadonlyMap<string, string>;
   /** The number of open connections across all listeners. */
   readonly connections: number;
+  /** Returns how much of each connection limit the clients use. Not set if there are no limits, as in a simulation. */
+  usage?(): readonly ConnectionUsage[];
+  refusals?(): readonly ConnectionRefusals[];
   close(deadlineMs: number): Promise<void>;
 }

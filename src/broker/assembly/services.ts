@@ -69,6 +69,7 @@ export function serveHealth({ assemblyContext, hosted, quorum, upkeep }: BrokerC
       readiness,
       certificates,
       exposedListeners,
+      connectionUsage: assemblyContext.connectionUsage,
     }),
   );
 }

@@ -29,7 +29,7 @@ export const connectionKeys = [
   {
     key: 'max.connections',
     ...connectionLimit,
-    doc: 'Maximum number of connections to the broker, in all protocols. If the broker has separate listeners for brokers and for clients, only those for clients count.',
+    doc: 'Maximum number of connections from clients to the broker, in all protocols. Brokers, probes and administrators can connect beyond it. If the broker has separate listeners for brokers and for clients, only those for clients count.',
   },
   {
     key: 'max.connections.per.ip',

@@ -64,6 +64,28 @@ export const metrics: readonly Metric[] = [
     read: ({ connections }) => one(connections),
   },
   {
+    name: 'flotilla_client_connections',
+    type: 'gauge',
+    help: "Clients' connections that count against a limit: `open-files`, `flotilla.http.max.connections`, and if they are set, `max.connections` and `max.connections.per.ip`. For the last, those of the address that is closest to its limit.",
+    labels: ['listener', 'limit'],
+    read: ({ connectionUsage }) => connectionUsage.map(({ listener, limit, open }) => ({ labels: { listener, limit }, value: open })),
+  },
+  {
+    name: 'flotilla_client_connections_max',
+    type: 'gauge',
+    help: 'The value of `flotilla_client_connections` at which the listener refuses clients.',
+    labels: ['listener', 'limit'],
+    read: ({ connectionUsage }) => connectionUsage.map(({ listener, limit, max }) => ({ labels: { listener, limit }, value: max })),
+  },
+  {
+    name: 'flotilla_connections_refused_total',
+    type: 'counter',
+    help: 'Connections that were refused because of a limit, or because of the quota `connection_creation_rate`.',
+    labels: ['listener', 'limit'],
+    read: ({ connectionRefusals }) =>
+      connectionRefusals.map(({ listener, limit, count }) => ({ labels: { listener, limit }, value: count })),
+  },
+  {
     name: 'flotilla_logins_total',
     type: 'counter',
     help: 'Logins by outcome: `ok`, `failed`, `unavailable` (the login could not be checked, and the client retries) or `remembered` (a gRPC or HTTP call with a password or token that was already verified).',

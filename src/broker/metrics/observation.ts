@@ -1,5 +1,6 @@
 /** A snapshot of the state that a broker's metrics are computed from. The other modules only keep counters, and this module reads them. */
 
+import type { ConnectionRefusals, ConnectionUsage } from '../../base/connection-usage.ts';
 import type { TopicId } from '../../base/ids.ts';
 import type { FindingItem } from '../../contracts/flows.ts';
 import { type StoreReport, sumOfTiers, type TierSizes } from '../../contracts/tiers.ts';
@@ -33,6 +34,8 @@ const ENDS_TIMEOUT_MS = 2_000;
 export interface Observation {
   readonly ready: boolean;
   readonly connections: number;
+  readonly connectionUsage: readonly ConnectionUsage[];
+  readonly connectionRefusals: readonly ConnectionRefusals[];
   readonly requests: RequestCounts;
   readonly certificates: readonly CertificateInUse[];
   readonly logins: Logins['counts'];

@@ -4,6 +4,7 @@
  */
 
 import { create } from '@bufbuild/protobuf';
+import type { ConnectionUsage } from '../../base/connection-usage.ts';
 import { formatGroupName, METADATA_NAME } from '../../base/group-name.ts';
 import { METADATA_TOPIC_ID, type TopicId, topicIdToBytes } from '../../base/ids.ts';
 import { RELEASE } from '../../base/release.ts';
@@ -63,6 +64,7 @@ export interface HealthOptions {
   readonly controllerId: () => number;
   readonly readiness: () => Readiness;
   readonly exposedListeners?: readonly string[] | undefined;
+  readonly connectionUsage: () => readonly ConnectionUsage[];
   /** Returns the certificates in use. Not set if there is no TLS. */
   readonly certificates?: (() => readonly CertificateInUse[]) | undefined;
 }
@@ -108,6 +110,7 @@ function ownHealth(options: HealthOptions): HealthResponse {
       notAfterMs: BigInt(notAfterMs),
       problem,
     })),
+    connectionLimits: options.connectionUsage().map((usage) => ({ ...usage, holders: [...usage.holders] })),
     limitedBy: context.admission.heldTime.limit ?? '',
     quorumRecoveredOn: recoveredAlone(image) ?? 0,
     ...(space !== undefined && {

@@ -143,9 +143,10 @@ export class HealthPoller implements AsyncDisposable {
   }
 }
 
-/** A problem of the store or of a link must not hold up the restart of a broker, which may be what mends it. */
+/** A problem of the store or of a link, or a listener that clients have filled, must not hold up the restart that may fix it. */
 function withOutsideAsNotices(health: HealthReport): HealthReport {
-  const isOutside = (finding: ReportedFinding) => [...STORE_FINDING_KINDS, ...LINK_FINDING_KINDS].some((kind) => kind === finding.kind);
+  const outsideKinds: readonly string[] = [...STORE_FINDING_KINDS, ...LINK_FINDING_KINDS, 'listener-full'];
+  const isOutside = (finding: ReportedFinding) => outsideKinds.includes(finding.kind);
   if (!health.findings.some(isOutside)) return health;
   const others = health.findings.filter((finding) => !isOutside(finding));
   const notices = health.findings.filter(isOutside).map((finding) => ({ ...finding, severity: 'notice' as const }));

@@ -144,7 +144,9 @@ function brokerStateFindings(view: HealthView): Finding[] {
     .map((reason) => reason.replace(/\.$/, ''))
     .join('; ');
   const message = `${subject(notReady, 'is', 'are')} not ready: ${reported}.`;
-  return [...finding('broker-not-ready', 'degraded', notReady, message, 'A broker that is starting becomes ready on its own.'), ...leaving];
+  const remedy =
+    'Give a starting broker time to open its replicas. If it stays unregistered or without leaders, it cannot reach the other brokers: check the network, and look for peer.tls-failed and broker.refused in its log, and for connection.over-limit in theirs.';
+  return [...finding('broker-not-ready', 'degraded', notReady, message, remedy), ...leaving];
 }
 
 function diskFindings({ reports }: HealthView): Finding[] {

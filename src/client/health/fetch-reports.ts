@@ -163,6 +163,7 @@ function reportOf(response: HealthResponse, clockMs: number): BrokerReport {
     linkProblems: response.linkProblems,
     limitedBy: response.limitedBy || undefined,
     exposedListeners: response.exposedListeners,
+    connectionLimits: response.connectionLimits,
     certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, problem }) => ({
       subject,
       isAuthority,

@@ -6,6 +6,7 @@ import { byMachine } from '../../base/failure-domains.ts';
 import { many } from '../../base/format-value.ts';
 import type { StoreHealth } from '../../contracts/tiers.ts';
 import { brokerFindings } from './brokers.ts';
+import { connectionFindings } from './connections.ts';
 import { type Finding, type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
 import { flawFindings } from './flaws.ts';
 import { linkFindings } from './links.ts';
@@ -49,6 +50,7 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     ...brokerFindings(view),
     ...machineFindings(view),
     ...replicaCountFindings(view),
+    ...connectionFindings(view),
     ...securityFindings(view),
     ...flawFindings(view),
     ...storeFindings(view),

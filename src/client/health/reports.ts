@@ -1,4 +1,5 @@
 /** The brokers' reports on themselves and their replicas, which are the input of a health assessment (health.ts). */
+import type { ConnectionUsage } from '../../base/connection-usage.ts';
 import type { FlotillaError } from '../../base/errors.ts';
 import type { LinkProblem } from '../../contracts/link-health.ts';
 import type { StoreReport } from '../../contracts/tiers.ts';
@@ -69,6 +70,8 @@ export interface BrokerReport {
   readonly limitedBy?: string | undefined;
   /** The names of the listeners that other machines can reach and that lack TLS or a login. Undefined for a legacy broker. */
   readonly exposedListeners?: readonly string[] | undefined;
+  /** How much of each connection limit the clients of each listener use. Undefined for a legacy broker. */
+  readonly connectionLimits?: readonly ConnectionUsage[] | undefined;
   /** The certificates that the listeners currently use, and the authorities that they trust. Undefined for a legacy broker. */
   readonly certificates?: readonly CertificateReport[] | undefined;
   /**

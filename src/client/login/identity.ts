@@ -1,14 +1,14 @@
-/** Adds the client id and the login to a platform's connections. A client with neither uses the connections unchanged. */
+/** Adds the client id, the role and the login to a platform's connections. A client with none of them uses the connections unchanged. */
 import type { Environment } from '../../base/environment.ts';
 import { type ErrorCode, FlotillaError } from '../../base/errors.ts';
-import { CLIENT_ID_HEADER, type Connect, type RpcChannel } from '../../rpc/types.ts';
+import { CLIENT_ID_HEADER, type Connect, ROLE_HEADER, type RpcChannel, withHeaders } from '../../rpc/types.ts';
 import { isLoopback } from '../../security/address.ts';
 import type { ConnectSettings } from '../connect-options.ts';
 import type { ClientLogger } from '../telemetry/observer.ts';
 import { Credentials } from './credentials.ts';
 import { LoginChannel } from './login-channel.ts';
 
-export interface IdentityOptions extends Pick<ConnectSettings, 'bootstrap' | 'sasl' | 'clientId'> {
+export interface IdentityOptions extends Pick<ConnectSettings, 'bootstrap' | 'sasl' | 'clientId' | 'administrator'> {
   readonly environment: Environment;
   /** True if no third party can read the connections. */
   readonly confidential: boolean;
@@ -30,24 +30,17 @@ export class PlaintextLoginError extends FlotillaError {
 
 /** @throws FlotillaError INVALID_REQUEST if the login would be sent to a bootstrap address in plaintext */
 export function withIdentity(connect: Connect, options: IdentityOptions): Connect {
-  const { environment, bootstrap, sasl, clientId, confidential, log, closing } = options;
-  const named: Connect = clientId ? (address) => withClientId(connect(address), clientId) : connect;
+  const { environment, bootstrap, sasl, clientId, administrator, confidential, log, closing } = options;
+  const headers: Record<string, string> = {};
+  if (clientId) headers[CLIENT_ID_HEADER] = encodeURIComponent(clientId);
+  if (administrator) headers[ROLE_HEADER] = 'administrator';
+  const named: Connect = Object.keys(headers).length > 0 ? (address) => withHeaders(connect(address), headers) : connect;
   if (sasl === undefined) return named;
   const isExposed = (address: string) => !confidential && !sasl.allowPlaintext && !isLoopback(address.replace(/:\d+$/, ''));
   const exposed = bootstrap.find(isExposed);
   if (exposed !== undefined) throw new PlaintextLoginError('INVALID_REQUEST', exposed);
   const credentials = new Credentials(environment, sasl, log, closing);
   return (address) => (isExposed(address) ? refusing(environment, address) : new LoginChannel(environment, named(address), credentials));
-}
-
-function withClientId(channel: RpcChannel, clientId: string): RpcChannel {
-  const header = { [CLIENT_ID_HEADER]: encodeURIComponent(clientId) };
-  return {
-    address: channel.address,
-    unary: (method, request, options) => channel.unary(method, request, { ...options, headers: { ...options.headers, ...header } }),
-    stream: (method, receiver, options) => channel.stream(method, receiver, { ...options, headers: { ...options.headers, ...header } }),
-    close: () => channel.close(),
-  };
 }
 
 /** A channel that fails every call without connecting, for an advertised address that would expose the login. */

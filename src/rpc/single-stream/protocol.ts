@@ -4,6 +4,7 @@ import type { Message } from '@bufbuild/protobuf';
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { UNRESERVED_BYTES } from '../../base/request-memory.ts';
+import { type ConnectionSlot, serveAsClient, slotOf } from '../../port/connection-slot.ts';
 import { beginsWith, type Protocol } from '../../port/protocol.ts';
 import { certificateSubjectOf } from '../../port/tls.ts';
 import { codecFor, type MessageCodec } from '../grpc-codec.ts';
@@ -23,6 +24,8 @@ const GREETINGS = new Map(
 /** Must come before GrpcProtocol, which takes all other HTTP/2 connections, including those whose greeting arrives in pieces. */
 export class SingleStreamProtocol implements Protocol {
   readonly name = 'gRPC with one stream';
+  readonly family = 'gRPC';
+  readonly admitsRequests = true;
   readonly #options: GrpcOptions;
   readonly #streams = new Set<ServedStream>();
   /** Undefined if the listener requires no login. */
@@ -41,6 +44,12 @@ export class SingleStreamProtocol implements Protocol {
     const first: Buffer = socket.read(PREFACE.length + RAFT_GREETING.settings.length);
     const greeting = must(GREETINGS.get(first.toString('latin1')), 'the greeting was recognized');
     socket.unshift(first.subarray(PREFACE.length));
+    // A client whose connection closes before the greeting moves its stream to a connection that it already has.
+    if (greeting === RECORDS_GREETING) serveAsClient(socket, () => this.#serve(socket, greeting));
+    else this.#serve(socket, greeting);
+  }
+
+  #serve(socket: Socket, greeting: Greeting): void {
     socket.write(greeting.ofServer);
     this.#deadlines?.add(socket);
     const stream = new ServedStream(socket, { ...this.#options, greeting, loggedIn: this.#deadlines?.lift });
@@ -59,6 +68,7 @@ class ServedStream implements RpcStream<Message> {
   readonly #options: StreamOptions;
   readonly #peer: string;
   readonly #certificate: string | undefined;
+  readonly #slot: ConnectionSlot | undefined;
   readonly #connection: Connection;
   readonly #abort = new AbortController();
   /** Known once the caller has sent its headers. */
@@ -74,6 +84,7 @@ class ServedStream implements RpcStream<Message> {
     this.#options = options;
     this.#peer = `${socket.remoteAddress}:${socket.remotePort}`;
     this.#certificate = certificateSubjectOf(socket);
+    this.#slot = slotOf(socket);
     this.#connection = new Connection(socket, this.#peer, {
       headers: (headers) => this.#guard(() => this.#open(headers)),
       arriving: (bytes) => this.#deliver(() => this.#receiver?.arriving?.(bytes)),
@@ -132,7 +143,15 @@ class ServedStream implements RpcStream<Message> {
     if (handler === undefined || !greeting.carries(handler.method))
       throw new FlotillaError('UNSUPPORTED_VERSION', 'This connection does not serve that stream.');
     this.#codecs = { input: codecFor(handler.method.input), output: codecFor(handler.method.output) };
-    const context = { listener, headers, peer: this.#peer, certificate: this.#certificate, loggedIn, signal: this.#abort.signal };
+    const context = {
+      listener,
+      headers,
+      peer: this.#peer,
+      certificate: this.#certificate,
+      loggedIn,
+      connection: this.#slot,
+      signal: this.#abort.signal,
+    };
     this.#receiver = handler.open(this as RpcStream<never>, context) as StreamReceiver<Message>;
   }
 

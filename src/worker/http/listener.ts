@@ -33,6 +33,7 @@ export async function openListener(options: ListenerOptions): Promise<WorkerList
   const connections = new HttpConnections({ routes: site.probes, names, log }, site);
   const http: Protocol = {
     name: 'HTTP',
+    admitsRequests: true,
     recognizes: (first) => beginsWith(first, METHODS),
     take: (socket) => connections.take(socket.setKeepAlive(true, PROBE_AFTER_MS)),
     refuse: (socket, error) => refuseInHttp(socket, error.message),
@@ -40,6 +41,7 @@ export async function openListener(options: ListenerOptions): Promise<WorkerList
   };
   const http2: Protocol = {
     name: 'HTTP/2',
+    admitsRequests: true,
     recognizes: (first) => beginsWith(first, ['PRI ']),
     take: (socket) => serveHttp2(socket.setKeepAlive(true, PROBE_AFTER_MS), connections),
     close: async () => {},

@@ -1,6 +1,7 @@
 /** A worker's own port, and the way to it through a broker. */
 import { once } from 'node:events';
 import { connect as connectHttp2 } from 'node:http2';
+import { connect as connectTcp } from 'node:net';
 import { createSecureContext } from 'node:tls';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { MAX_BODY_BYTES } from '../../../src/connect/rest/api.ts';
@@ -51,6 +52,19 @@ describe('on a cluster without logins', () => {
     expect(whileStarting).toEqual([200, 503, 503, 503]);
     expect((await ask(worker.url, 'GET /readyz')).status).toBe(200);
     expect((await ask(worker.url, 'GET /')).text).toBe((await ask(web.url, 'GET /')).text);
+  });
+
+  it('answers probes while clients hold all of its connections', async () => {
+    await using full = await openWorker({ cluster: { bootstrap: web.bootstrap } });
+    for (let count = 0; count < 1024; count++) {
+      const socket = connectTcp(Number(new URL(full.url).port), '127.0.0.1').on('error', () => {});
+      onTestFinished(() => void socket.destroy());
+      socket.write('GET /connectors HTTP/1.1\r\nHost: localhost\r\n\r\n');
+      await once(socket, 'data');
+    }
+    expect(await ask(full.url, 'GET /connectors')).toMatchObject(refused(503, 'accepts no more connections'));
+    expect(await ask(full.url, 'GET /livez')).toMatchObject({ status: 200 });
+    expect((await ask(full.url, 'GET /health')).text).toContain('starting');
   });
 
   it('serves the same calls by HTTP/1.1, by HTTP/2 and through a broker', async () => {

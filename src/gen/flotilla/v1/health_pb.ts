@@ -18,7 +18,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/health.proto.
  */
 export const file_flotilla_v1_health: GenFile = /*@__PURE__*/
-  fileDesc("ChhmbG90aWxsYS92MS9oZWFsdGgucHJvdG8SC2Zsb3RpbGxhLnYxIikKDUhlYWx0aFJlcXVlc3QSGAoQaW5jbHVkZV9yZXBsaWNhcxgBIAEoCCKqBwoOSGVhbHRoUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEg8KB3JlbGVhc2UYAyABKAkSGQoRbWluX2ZlYXR1cmVfbGV2ZWwYBCABKA0SGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBSABKA0SFQoNZmVhdHVyZV9sZXZlbBgGIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgHIAEoAxIVCg1jb250cm9sbGVyX2lkGAggASgNEhMKC2NvbnRyb2xsZXJzGAkgAygNEi4KB2Jyb2tlcnMYCiADKAsyHS5mbG90aWxsYS52MS5SZWdpc3RlcmVkQnJva2VyEhEKCW5vdF9yZWFkeRgLIAMoCRIlCgRkaXNrGAwgASgLMhcuZmxvdGlsbGEudjEuRGlza0hlYWx0aBIpCgVzY3J1YhgNIAEoCzIaLmZsb3RpbGxhLnYxLlNjcnViUHJvZ3Jlc3MSKgoGdG9waWNzGA4gAygLMhouZmxvdGlsbGEudjEuVG9waWNSZXBsaWNhcxItCgh0cm91YmxlcxgPIAMoCzIbLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlEhUKDXRyb3VibGVfY291bnQYECABKA0SIQoFZXJyb3IYESABKAsyEi5mbG90aWxsYS52MS5FcnJvchIbChNxdW9ydW1fcmVjb3ZlcmVkX29uGBIgASgNEiUKBWxvYWRzGBMgAygLMhYuZmxvdGlsbGEudjEuVG9waWNMb2FkEhAKCGNsb2NrX21zGBQgASgDEhkKEWV4cG9zZWRfbGlzdGVuZXJzGBUgAygJEjQKDGNlcnRpZmljYXRlcxgWIAMoCzIeLmZsb3RpbGxhLnYxLkNlcnRpZmljYXRlSGVhbHRoEjMKD2hlbGRfcGFydGl0aW9ucxgXIAMoCzIaLmZsb3RpbGxhLnYxLkhlbGRQYXJ0aXRpb24SOAoRdW5saXN0ZWRfdHJvdWJsZXMYGCADKAsyHS5mbG90aWxsYS52MS5Vbmxpc3RlZFRyb3VibGVzEhIKCmxpbWl0ZWRfYnkYGSABKAkSIAoFZmxhd3MYHiADKAsyES5mbG90aWxsYS52MS5GbGF3EicKBXN0b3JlGB8gASgLMhguZmxvdGlsbGEudjEuU3RvcmVSZXBvcnQSLwoNbGlua19wcm9ibGVtcxggIAMoCzIYLmZsb3RpbGxhLnYxLkxpbmtQcm9ibGVtIm0KC0xpbmtQcm9ibGVtEgwKBGtpbmQYASABKAkSDQoFY291bnQYAiABKA0SDQoFbmFtZWQYAyADKAkSDQoFbGlua3MYBCADKAkSEwoLbGFnX3JlY29yZHMYBSABKAESDgoGbGFnX21zGAYgASgBIlAKEFVubGlzdGVkVHJvdWJsZXMSLQoEa2luZBgBIAEoDjIfLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlS2luZBINCgVjb3VudBgCIAEoDSIkCgRGbGF3EgwKBGtpbmQYASABKAkSDgoGZGV0YWlsGAIgASgJIlsKDUhlbGRQYXJ0aXRpb24SDQoFZ3JvdXAYASABKAkSEwoLcHJvZHVjZXJfaWQYAiABKAMSDgoGYWdlX21zGAMgASgDEhYKDnJlY29yZHNfYmVoaW5kGAQgASgDInMKEUNlcnRpZmljYXRlSGVhbHRoEhAKCGxpc3RlbmVyGAEgASgJEg8KB3N1YmplY3QYAiABKAkSFAoMbm90X2FmdGVyX21zGAMgASgDEhQKDGlzX2F1dGhvcml0eRgEIAEoCBIPCgdwcm9ibGVtGAUgASgJIkMKEFJlZ2lzdGVyZWRCcm9rZXISEQoJYnJva2VyX2lkGAEgASgNEg0KBWFsaXZlGAIgASgIEg0KBXN0YXRlGAMgASgJInMKCkRpc2tIZWFsdGgSEgoKZnJlZV9ieXRlcxgBIAEoAxITCgt0b3RhbF9ieXRlcxgCIAEoAxIXCg93YXRlcm1hcmtfYnl0ZXMYAyABKAMSIwoEcm9vbRgEIAEoDjIVLmZsb3RpbGxhLnYxLkRpc2tSb29tIkkKDVNjcnViUHJvZ3Jlc3MSDwoHcnVubmluZxgBIAEoCBIQCghzZWdtZW50cxgCIAEoDRIVCg1zZWdtZW50c19kb25lGAMgASgNIpABCg1Ub3BpY1JlcGxpY2FzEhAKCHRvcGljX2lkGAEgASgMEhIKCnBhcnRpdGlvbnMYAiADKA0SDwoHbGVhZGVycxgDIAMoDRIrCgdsYWdnaW5nGAQgAygLMhouZmxvdGlsbGEudjEuTGFnZ2luZ1ZvdGVycxIbChNtaW5faW5zeW5jX3JlcGxpY2FzGAUgASgNImwKDUxhZ2dpbmdWb3RlcnMSEQoJcGFydGl0aW9uGAEgASgNEg8KB2Jyb2tlcnMYAiADKA0SFwoPcmVmdXNlc19yZWNvcmRzGAMgASgIEh4KFnVucmVhY2hhYmxlX21pbl9pbnN5bmMYBCABKA0iXgoOUmVwbGljYVRyb3VibGUSDQoFZ3JvdXAYASABKAkSLQoEa2luZBgCIAEoDjIfLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlS2luZBIOCgZkZXRhaWwYAyABKAkqYQoIRGlza1Jvb20SGQoVRElTS19ST09NX1VOU1BFQ0lGSUVEEAASEwoPRElTS19ST09NX0FNUExFEAESEQoNRElTS19ST09NX0xPVxACEhIKDkRJU0tfUk9PTV9OT05FEAMq7AEKElJlcGxpY2FUcm91YmxlS2luZBIkCiBSRVBMSUNBX1RST1VCTEVfS0lORF9VTlNQRUNJRklFRBAAEiAKHFJFUExJQ0FfVFJPVUJMRV9LSU5EX09QRU5JTkcQARIfChtSRVBMSUNBX1RST1VCTEVfS0lORF9GQUlMRUQQAhIkCiBSRVBMSUNBX1RST1VCTEVfS0lORF9RVUFSQU5USU5FRBADEiAKHFJFUExJQ0FfVFJPVUJMRV9LSU5EX0RBTUFHRUQQBBIlCiFSRVBMSUNBX1RST1VCTEVfS0lORF9PTl9QUk9CQVRJT04QBWIGcHJvdG8z", [file_flotilla_v1_common, file_flotilla_v1_load, file_flotilla_v1_tiers]);
+  fileDesc("ChhmbG90aWxsYS92MS9oZWFsdGgucHJvdG8SC2Zsb3RpbGxhLnYxIikKDUhlYWx0aFJlcXVlc3QSGAoQaW5jbHVkZV9yZXBsaWNhcxgBIAEoCCLjBwoOSGVhbHRoUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEg8KB3JlbGVhc2UYAyABKAkSGQoRbWluX2ZlYXR1cmVfbGV2ZWwYBCABKA0SGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBSABKA0SFQoNZmVhdHVyZV9sZXZlbBgGIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgHIAEoAxIVCg1jb250cm9sbGVyX2lkGAggASgNEhMKC2NvbnRyb2xsZXJzGAkgAygNEi4KB2Jyb2tlcnMYCiADKAsyHS5mbG90aWxsYS52MS5SZWdpc3RlcmVkQnJva2VyEhEKCW5vdF9yZWFkeRgLIAMoCRIlCgRkaXNrGAwgASgLMhcuZmxvdGlsbGEudjEuRGlza0hlYWx0aBIpCgVzY3J1YhgNIAEoCzIaLmZsb3RpbGxhLnYxLlNjcnViUHJvZ3Jlc3MSKgoGdG9waWNzGA4gAygLMhouZmxvdGlsbGEudjEuVG9waWNSZXBsaWNhcxItCgh0cm91YmxlcxgPIAMoCzIbLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlEhUKDXRyb3VibGVfY291bnQYECABKA0SIQoFZXJyb3IYESABKAsyEi5mbG90aWxsYS52MS5FcnJvchIbChNxdW9ydW1fcmVjb3ZlcmVkX29uGBIgASgNEiUKBWxvYWRzGBMgAygLMhYuZmxvdGlsbGEudjEuVG9waWNMb2FkEhAKCGNsb2NrX21zGBQgASgDEhkKEWV4cG9zZWRfbGlzdGVuZXJzGBUgAygJEjQKDGNlcnRpZmljYXRlcxgWIAMoCzIeLmZsb3RpbGxhLnYxLkNlcnRpZmljYXRlSGVhbHRoEjMKD2hlbGRfcGFydGl0aW9ucxgXIAMoCzIaLmZsb3RpbGxhLnYxLkhlbGRQYXJ0aXRpb24SOAoRdW5saXN0ZWRfdHJvdWJsZXMYGCADKAsyHS5mbG90aWxsYS52MS5Vbmxpc3RlZFRyb3VibGVzEhIKCmxpbWl0ZWRfYnkYGSABKAkSIAoFZmxhd3MYHiADKAsyES5mbG90aWxsYS52MS5GbGF3EicKBXN0b3JlGB8gASgLMhguZmxvdGlsbGEudjEuU3RvcmVSZXBvcnQSLwoNbGlua19wcm9ibGVtcxggIAMoCzIYLmZsb3RpbGxhLnYxLkxpbmtQcm9ibGVtEjcKEWNvbm5lY3Rpb25fbGltaXRzGCggAygLMhwuZmxvdGlsbGEudjEuQ29ubmVjdGlvblVzYWdlIn0KD0Nvbm5lY3Rpb25Vc2FnZRIQCghsaXN0ZW5lchgBIAEoCRINCgVsaW1pdBgCIAEoCRIMCgRvcGVuGAMgASgNEgsKA21heBgEIAEoDRIuCgdob2xkZXJzGAUgAygLMh0uZmxvdGlsbGEudjEuQ29ubmVjdGlvbkhvbGRlciJdChBDb25uZWN0aW9uSG9sZGVyEg8KB2FkZHJlc3MYASABKAkSEAoIcHJvdG9jb2wYAiABKAkSEQoJY2xpZW50X2lkGAMgASgJEhMKC2Nvbm5lY3Rpb25zGAQgASgNIm0KC0xpbmtQcm9ibGVtEgwKBGtpbmQYASABKAkSDQoFY291bnQYAiABKA0SDQoFbmFtZWQYAyADKAkSDQoFbGlua3MYBCADKAkSEwoLbGFnX3JlY29yZHMYBSABKAESDgoGbGFnX21zGAYgASgBIlAKEFVubGlzdGVkVHJvdWJsZXMSLQoEa2luZBgBIAEoDjIfLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlS2luZBINCgVjb3VudBgCIAEoDSIkCgRGbGF3EgwKBGtpbmQYASABKAkSDgoGZGV0YWlsGAIgASgJIlsKDUhlbGRQYXJ0aXRpb24SDQoFZ3JvdXAYASABKAkSEwoLcHJvZHVjZXJfaWQYAiABKAMSDgoGYWdlX21zGAMgASgDEhYKDnJlY29yZHNfYmVoaW5kGAQgASgDInMKEUNlcnRpZmljYXRlSGVhbHRoEhAKCGxpc3RlbmVyGAEgASgJEg8KB3N1YmplY3QYAiABKAkSFAoMbm90X2FmdGVyX21zGAMgASgDEhQKDGlzX2F1dGhvcml0eRgEIAEoCBIPCgdwcm9ibGVtGAUgASgJIkMKEFJlZ2lzdGVyZWRCcm9rZXISEQoJYnJva2VyX2lkGAEgASgNEg0KBWFsaXZlGAIgASgIEg0KBXN0YXRlGAMgASgJInMKCkRpc2tIZWFsdGgSEgoKZnJlZV9ieXRlcxgBIAEoAxITCgt0b3RhbF9ieXRlcxgCIAEoAxIXCg93YXRlcm1hcmtfYnl0ZXMYAyABKAMSIwoEcm9vbRgEIAEoDjIVLmZsb3RpbGxhLnYxLkRpc2tSb29tIkkKDVNjcnViUHJvZ3Jlc3MSDwoHcnVubmluZxgBIAEoCBIQCghzZWdtZW50cxgCIAEoDRIVCg1zZWdtZW50c19kb25lGAMgASgNIpABCg1Ub3BpY1JlcGxpY2FzEhAKCHRvcGljX2lkGAEgASgMEhIKCnBhcnRpdGlvbnMYAiADKA0SDwoHbGVhZGVycxgDIAMoDRIrCgdsYWdnaW5nGAQgAygLMhouZmxvdGlsbGEudjEuTGFnZ2luZ1ZvdGVycxIbChNtaW5faW5zeW5jX3JlcGxpY2FzGAUgASgNImwKDUxhZ2dpbmdWb3RlcnMSEQoJcGFydGl0aW9uGAEgASgNEg8KB2Jyb2tlcnMYAiADKA0SFwoPcmVmdXNlc19yZWNvcmRzGAMgASgIEh4KFnVucmVhY2hhYmxlX21pbl9pbnN5bmMYBCABKA0iXgoOUmVwbGljYVRyb3VibGUSDQoFZ3JvdXAYASABKAkSLQoEa2luZBgCIAEoDjIfLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlS2luZBIOCgZkZXRhaWwYAyABKAkqYQoIRGlza1Jvb20SGQoVRElTS19ST09NX1VOU1BFQ0lGSUVEEAASEwoPRElTS19ST09NX0FNUExFEAESEQoNRElTS19ST09NX0xPVxACEhIKDkRJU0tfUk9PTV9OT05FEAMq7AEKElJlcGxpY2FUcm91YmxlS2luZBIkCiBSRVBMSUNBX1RST1VCTEVfS0lORF9VTlNQRUNJRklFRBAAEiAKHFJFUExJQ0FfVFJPVUJMRV9LSU5EX09QRU5JTkcQARIfChtSRVBMSUNBX1RST1VCTEVfS0lORF9GQUlMRUQQAhIkCiBSRVBMSUNBX1RST1VCTEVfS0lORF9RVUFSQU5USU5FRBADEiAKHFJFUExJQ0FfVFJPVUJMRV9LSU5EX0RBTUFHRUQQBBIlCiFSRVBMSUNBX1RST1VCTEVfS0lORF9PTl9QUk9CQVRJT04QBWIGcHJvdG8z", [file_flotilla_v1_common, file_flotilla_v1_load, file_flotilla_v1_tiers]);
 
 /**
  * @generated from message flotilla.v1.HealthRequest
@@ -227,6 +227,13 @@ export type HealthResponse = Message<"flotilla.v1.HealthResponse"> & {
    * @generated from field: repeated flotilla.v1.LinkProblem link_problems = 32;
    */
   linkProblems: LinkProblem[];
+
+  /**
+   * How much of each connection limit the clients of each listener use.
+   *
+   * @generated from field: repeated flotilla.v1.ConnectionUsage connection_limits = 40;
+   */
+  connectionLimits: ConnectionUsage[];
 };
 
 /**
@@ -235,6 +242,79 @@ export type HealthResponse = Message<"flotilla.v1.HealthResponse"> & {
  */
 export const HealthResponseSchema: GenMessage<HealthResponse> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_health, 1);
+
+/**
+ * It has the fields of the type with this name in src/base/connection-usage.ts.
+ *
+ * @generated from message flotilla.v1.ConnectionUsage
+ */
+export type ConnectionUsage = Message<"flotilla.v1.ConnectionUsage"> & {
+  /**
+   * @generated from field: string listener = 1;
+   */
+  listener: string;
+
+  /**
+   * @generated from field: string limit = 2;
+   */
+  limit: string;
+
+  /**
+   * @generated from field: uint32 open = 3;
+   */
+  open: number;
+
+  /**
+   * @generated from field: uint32 max = 4;
+   */
+  max: number;
+
+  /**
+   * @generated from field: repeated flotilla.v1.ConnectionHolder holders = 5;
+   */
+  holders: ConnectionHolder[];
+};
+
+/**
+ * Describes the message flotilla.v1.ConnectionUsage.
+ * Use `create(ConnectionUsageSchema)` to create a new message.
+ */
+export const ConnectionUsageSchema: GenMessage<ConnectionUsage> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_health, 2);
+
+/**
+ * It has the fields of the type with this name in src/base/connection-usage.ts.
+ *
+ * @generated from message flotilla.v1.ConnectionHolder
+ */
+export type ConnectionHolder = Message<"flotilla.v1.ConnectionHolder"> & {
+  /**
+   * @generated from field: string address = 1;
+   */
+  address: string;
+
+  /**
+   * @generated from field: string protocol = 2;
+   */
+  protocol: string;
+
+  /**
+   * @generated from field: string client_id = 3;
+   */
+  clientId: string;
+
+  /**
+   * @generated from field: uint32 connections = 4;
+   */
+  connections: number;
+};
+
+/**
+ * Describes the message flotilla.v1.ConnectionHolder.
+ * Use `create(ConnectionHolderSchema)` to create a new message.
+ */
+export const ConnectionHolderSchema: GenMessage<ConnectionHolder> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_health, 3);
 
 /**
  * It has the fields of the type with this name in src/contracts/link-health.ts.
@@ -278,7 +358,7 @@ export type LinkProblem = Message<"flotilla.v1.LinkProblem"> & {
  * Use `create(LinkProblemSchema)` to create a new message.
  */
 export const LinkProblemSchema: GenMessage<LinkProblem> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 2);
+  messageDesc(file_flotilla_v1_health, 4);
 
 /**
  * @generated from message flotilla.v1.UnlistedTroubles
@@ -300,7 +380,7 @@ export type UnlistedTroubles = Message<"flotilla.v1.UnlistedTroubles"> & {
  * Use `create(UnlistedTroublesSchema)` to create a new message.
  */
 export const UnlistedTroublesSchema: GenMessage<UnlistedTroubles> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 3);
+  messageDesc(file_flotilla_v1_health, 5);
 
 /**
  * @generated from message flotilla.v1.Flaw
@@ -325,7 +405,7 @@ export type Flaw = Message<"flotilla.v1.Flaw"> & {
  * Use `create(FlawSchema)` to create a new message.
  */
 export const FlawSchema: GenMessage<Flaw> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 4);
+  messageDesc(file_flotilla_v1_health, 6);
 
 /**
  * @generated from message flotilla.v1.HeldPartition
@@ -363,7 +443,7 @@ export type HeldPartition = Message<"flotilla.v1.HeldPartition"> & {
  * Use `create(HeldPartitionSchema)` to create a new message.
  */
 export const HeldPartitionSchema: GenMessage<HeldPartition> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 5);
+  messageDesc(file_flotilla_v1_health, 7);
 
 /**
  * @generated from message flotilla.v1.CertificateHealth
@@ -406,7 +486,7 @@ export type CertificateHealth = Message<"flotilla.v1.CertificateHealth"> & {
  * Use `create(CertificateHealthSchema)` to create a new message.
  */
 export const CertificateHealthSchema: GenMessage<CertificateHealth> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 6);
+  messageDesc(file_flotilla_v1_health, 8);
 
 /**
  * @generated from message flotilla.v1.RegisteredBroker
@@ -437,7 +517,7 @@ export type RegisteredBroker = Message<"flotilla.v1.RegisteredBroker"> & {
  * Use `create(RegisteredBrokerSchema)` to create a new message.
  */
 export const RegisteredBrokerSchema: GenMessage<RegisteredBroker> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 7);
+  messageDesc(file_flotilla_v1_health, 9);
 
 /**
  * @generated from message flotilla.v1.DiskHealth
@@ -471,7 +551,7 @@ export type DiskHealth = Message<"flotilla.v1.DiskHealth"> & {
  * Use `create(DiskHealthSchema)` to create a new message.
  */
 export const DiskHealthSchema: GenMessage<DiskHealth> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 8);
+  messageDesc(file_flotilla_v1_health, 10);
 
 /**
  * @generated from message flotilla.v1.ScrubProgress
@@ -498,7 +578,7 @@ export type ScrubProgress = Message<"flotilla.v1.ScrubProgress"> & {
  * Use `create(ScrubProgressSchema)` to create a new message.
  */
 export const ScrubProgressSchema: GenMessage<ScrubProgress> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 9);
+  messageDesc(file_flotilla_v1_health, 11);
 
 /**
  * @generated from message flotilla.v1.TopicReplicas
@@ -543,7 +623,7 @@ export type TopicReplicas = Message<"flotilla.v1.TopicReplicas"> & {
  * Use `create(TopicReplicasSchema)` to create a new message.
  */
 export const TopicReplicasSchema: GenMessage<TopicReplicas> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 10);
+  messageDesc(file_flotilla_v1_health, 12);
 
 /**
  * @generated from message flotilla.v1.LaggingVoters
@@ -579,7 +659,7 @@ export type LaggingVoters = Message<"flotilla.v1.LaggingVoters"> & {
  * Use `create(LaggingVotersSchema)` to create a new message.
  */
 export const LaggingVotersSchema: GenMessage<LaggingVoters> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 11);
+  messageDesc(file_flotilla_v1_health, 13);
 
 /**
  * @generated from message flotilla.v1.ReplicaTrouble
@@ -608,7 +688,7 @@ export type ReplicaTrouble = Message<"flotilla.v1.ReplicaTrouble"> & {
  * Use `create(ReplicaTroubleSchema)` to create a new message.
  */
 export const ReplicaTroubleSchema: GenMessage<ReplicaTrouble> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 12);
+  messageDesc(file_flotilla_v1_health, 14);
 
 /**
  * @generated from enum flotilla.v1.DiskRoom

@@ -1,0 +1,44 @@
+/** How much of each connection limit the clients of a listener use. Listeners report it, and health and metrics show it. */
+
+/** The limit that follows from the process's limit on open files. All other limits are named after their settings. */
+export const OPEN_FILES_LIMIT = 'open-files';
+
+/** A limit is nearly reached from this share on. The alert rule FlotillaListenerFillsUp uses the same share. */
+const NEARLY_FULL_SHARE = 0.8;
+
+/** The use of one connection limit on one listener. */
+export interface ConnectionUsage {
+  readonly listener: string;
+  /** `open-files`, `max.connections`, `max.connections.per.ip` or `flotilla.http.max.connections`. */
+  readonly limit: string;
+  /** The clients' connections that count against the limit. For `max.connections.per.ip`, those of the address that is closest to it. */
+  readonly open: number;
+  readonly max: number;
+  /** The clients that hold the most of these connections, largest first. Empty unless the limit is nearly reached. */
+  readonly holders: readonly ConnectionHolder[];
+}
+
+/** The connections that share an address and a protocol. */
+export interface ConnectionHolder {
+  readonly address: string;
+  /** `gRPC`, `Kafka` or `HTTP`. Empty for connections that have sent nothing yet. */
+  readonly protocol: string;
+  /** The client id that most of them have sent. Empty if there is none. */
+  readonly clientId: string;
+  readonly connections: number;
+}
+
+/** The number of connections that one limit has refused on one listener since the process started. */
+export interface ConnectionRefusals {
+  readonly listener: string;
+  /** As in {@link ConnectionUsage}, or `connection_creation_rate`. */
+  readonly limit: string;
+  readonly count: number;
+}
+
+export function isNearlyFull({ open, max }: Pick<ConnectionUsage, 'open' | 'max'>): boolean {
+  return open >= max * NEARLY_FULL_SHARE;
+}
+
+/** The words by which the command line recognizes a broker's refusal of a connection in a longer message. */
+export const NO_ROOM_FOR_CONNECTION = 'accepts no more connections';

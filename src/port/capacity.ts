@@ -1,0 +1,34 @@
+/** Divides a listener's share of the open files between clients and the reserve that clients cannot use. */
+
+/** The number of connections of each kind that one listener can hold. */
+export interface Capacity {
+  readonly clients: number;
+  /** Brokers that need more than this take the places of clients. */
+  readonly brokers: number;
+  readonly administrators: number;
+  /** For connections beyond a limit, until they show whether they belong to a broker, a probe or an administrator. */
+  readonly waiting: number;
+}
+
+/** A listener's connections if the limit on open files is unknown. */
+const DEFAULT_CONNECTIONS = 10_000;
+/**
+ * The share of the open file limit for connections. The rest is for segments, the write-ahead log and the state, because a broker that
+ * cannot open those must exit.
+ */
+const CONNECTIONS_SHARE = 0.25;
+/** The reserve is this share of a listener's connections, but at least MIN_RESERVE and at most half of them. */
+const RESERVE_SHARE = 0.05;
+/** Enough for three brokers, which open about eight connections to each other. */
+const MIN_RESERVE = 32;
+const MAX_WAITING = 256;
+const MAX_ADMINISTRATORS = 32;
+
+/** Returns the capacity of each of a process's listeners. */
+export function capacityOf(openFileLimit: number | undefined, listeners: number): Capacity {
+  const total = openFileLimit === undefined ? DEFAULT_CONNECTIONS : Math.floor((openFileLimit * CONNECTIONS_SHARE) / listeners);
+  const reserve = Math.min(Math.max(MIN_RESERVE, Math.floor(total * RESERVE_SHARE)), Math.floor(total / 2));
+  const waiting = Math.min(Math.ceil((reserve * 3) / 8), MAX_WAITING);
+  const administrators = Math.min(Math.ceil(reserve / 8), MAX_ADMINISTRATORS);
+  return { clients: total - reserve, brokers: Math.max(0, reserve - waiting - administrators), administrators, waiting };
+}

@@ -1,0 +1,44 @@
+/** What a protocol can ask of the connection limits, once it knows whose connection it has. */
+import type { Socket } from 'node:net';
+import type { FlotillaError } from '../base/errors.ts';
+
+/**
+ * A connection's standing with the limits. A new connection counts as a client's if there is room for one. Otherwise it waits in the
+ * reserve for a few seconds, during which it may answer probes, or turn out to belong to a broker or an administrator.
+ */
+export interface ConnectionSlot {
+  /** The id that the client has sent, so that health can say who holds the connections. */
+  clientId: string;
+  /** Set while `connection_creation_rate` delays the connection. A client's work waits for it. A close also resolves it. */
+  readonly delay: Promise<void> | undefined;
+  /** True while the connection is beyond a limit, and has no lasting place in the reserve. */
+  readonly isWaiting: boolean;
+  /** Call this before doing work for a client. Returns the error for the client if a limit leaves no room for it. */
+  admitClient(): FlotillaError | undefined;
+  /** Exempts the connection from the clients' limits. Returns an error only if brokers alone fill the listener. */
+  admitBroker(): FlotillaError | undefined;
+  /** Keeps the connection open although it is beyond a limit, in place of the administrator's connection that was idle for longest. */
+  admitAdministrator(): void;
+  /** Records that a limit which the protocol enforces itself refuses this connection, and returns the error for the client. */
+  refuse(limit: string): FlotillaError;
+}
+
+const slots = new WeakMap<Socket, ConnectionSlot>();
+
+/** Returns undefined for a socket that no port has accepted. */
+export function slotOf(socket: Socket): ConnectionSlot | undefined {
+  return slots.get(socket);
+}
+
+/** `socket` is the one that the protocol gets, which is the TLS socket on a listener with TLS. */
+export function attachSlot(socket: Socket, slot: ConnectionSlot): void {
+  slots.set(socket, slot);
+}
+
+/** Calls `serve` once a connection that only a client can have may be served, or closes the connection if there is no room for it. */
+export function serveAsClient(socket: Socket, serve: () => void): void {
+  const slot = slotOf(socket);
+  if (slot?.delay !== undefined) void slot.delay.then(() => serveAsClient(socket, serve));
+  else if (socket.destroyed || slot?.admitClient() !== undefined) socket.destroy();
+  else serve();
+}

@@ -1,0 +1,62 @@
+/**
+ * Holds the connections that arrive at a full listener, until they show whose they are. Clients must not be able to occupy it, so a new
+ * connection replaces the one that is least likely to belong to a broker, a probe or an administrator.
+ */
+import type { Socket } from 'node:net';
+
+/** How long a connection may wait. This covers a TLS handshake and a login on a busy broker, or a scrape. */
+export const MAX_WAIT_MS = 10_000;
+/**
+ * How long a connection that has begun to speak is safe from others of its own address. Without that, a burst of connections would
+ * replace each other before any of them had finished its handshake.
+ */
+export const HANDSHAKE_GRACE_MS = 1_000;
+
+export interface Waiter {
+  readonly socket: Pick<Socket, 'bytesRead'>;
+  readonly address: string;
+  readonly sinceMs: number;
+  /** True once the connection has shown itself to be a client's. It stays only so that the client can read the error. */
+  readonly isRefused: boolean;
+  /** Closes the connection, and removes it from the room. */
+  close(): void;
+}
+
+export class WaitingRoom {
+  readonly #size: number;
+  /** The waiters with their deadlines, oldest first. */
+  readonly #waiters = new Map<Waiter, NodeJS.Timeout>();
+
+  constructor(size: number) {
+    this.#size = size;
+  }
+
+  /** Returns false if the room is full of connections that have a better claim. */
+  add(waiter: Waiter): boolean {
+    if (this.#waiters.size >= this.#size) this.#replaceableBy(waiter)?.close();
+    if (this.#waiters.size >= this.#size) return false;
+    const deadline = setTimeout(() => waiter.close(), MAX_WAIT_MS);
+    this.#waiters.set(waiter, deadline);
+    return true;
+  }
+
+  delete(waiter: Waiter): void {
+    clearTimeout(this.#waiters.get(waiter));
+    this.#waiters.delete(waiter);
+  }
+
+  /** Prefers a refused client. Otherwise it takes from the address with the most waiters, so that one machine cannot push out others. */
+  #replaceableBy(newcomer: Waiter): Waiter | undefined {
+    const waiters = [...this.#waiters.keys()];
+    const refused = waiters.find(({ isRefused }) => isRefused);
+    if (refused !== undefined) return refused;
+    const byAddress = Map.groupBy(waiters, ({ address }) => address);
+    const own = byAddress.get(newcomer.address) ?? [];
+    const largest = [...byAddress.values()].reduce((most, group) => (group.length > most.length ? group : most), own);
+    const silent = largest.find(({ socket }) => socket.bytesRead === 0);
+    if (silent !== undefined) return silent;
+    const [oldest] = largest;
+    const isCrowding = largest.length > own.length + 1;
+    return oldest !== undefined && (isCrowding || newcomer.sinceMs - oldest.sinceMs >= HANDSHAKE_GRACE_MS) ? oldest : undefined;
+  }
+}
