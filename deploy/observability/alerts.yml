@@ -60,6 +60,23 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: 'Listener {{ $labels.listener }} of {{ $labels.instance }} has reached the limit {{ $labels.limit }}, and refuses new clients'
+      - alert: FlotillaCertificateExpiresSoon
+        expr: flotilla_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'A certificate in the chain of listener {{ $labels.listener }} of {{ $labels.instance }} expires within 14 days'
+      - alert: FlotillaCertificateExpires
+        expr: flotilla_certificate_expiry_timestamp_seconds - time() < 86400
+        labels: { severity: critical }
+        annotations:
+          summary: 'A certificate in the chain of listener {{ $labels.listener }} of {{ $labels.instance }} has expired, or will within a day'
+      - alert: FlotillaCertificateNotLoaded
+        expr: flotilla_certificate_not_loaded == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Listener {{ $labels.listener }} of {{ $labels.instance }} does not use its changed certificate files'
 
   - name: flotilla-replicas
     rules:

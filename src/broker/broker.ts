@@ -11,6 +11,7 @@ import { MetadataStore } from '../metadata/view.ts';
 import type { Replica } from '../raft/types.ts';
 import { Audit } from './access/authorization/audit.ts';
 import type { BrokerAuthorizer } from './access/authorization/broker-authorizer.ts';
+import { askPeersForTrust, describeTrustHandler } from './access/brokers/trust.ts';
 import { Logins } from './access/logins/logins.ts';
 import { Quotas } from './access/quotas/quotas.ts';
 import { openAccess } from './assembly/access.ts';
@@ -80,6 +81,7 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
   const dispatcher = new Dispatcher(options.environment, listenersForBrokers(options.config));
   let broker: RunningBroker | undefined;
   dispatcher.addUnary(identifyHandler(dataDirectory, (requester) => broker?.registered(requester)));
+  dispatcher.addUnary(describeTrustHandler(options.config.security, options.listenerCertificates));
   try {
     const operations = Promise.withResolvers<BrokerOperations>();
     const { listeners } = options.config;
@@ -90,7 +92,8 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
       addresses,
       () => broker?.authorizer,
     );
-    const served = await options.serve({ listeners, service, logins, quotas, operations: operations.promise, log: options.log });
+    const askPeers = askPeersForTrust(options.config, metadata, options.connect);
+    const served = await options.serve({ listeners, service, logins, quotas, operations: operations.promise, askPeers, log: options.log });
     parts.add('listeners', {
       stop: (leftMs) => {
         dispatcher.clear();

@@ -58,7 +58,7 @@ export function startTls(socket: Socket, address: string, { servername, ...optio
 const UNTRUSTED = /^(?:UNABLE_TO_(?:GET_ISSUER|VERIFY_LEAF)|(?:DEPTH_ZERO_)?SELF_SIGNED|CERT_(?:UNTRUSTED|SIGNATURE_FAILURE))/;
 const CAUSES: readonly (readonly [code: RegExp, cause: string])[] = [
   [UNTRUSTED, 'Its certificate is signed by an unknown authority. Trust that authority: set ca, or ssl.truststore.location on a broker.'],
-  [/^CERT_HAS_EXPIRED/, "Its certificate has expired. Renew it, or correct this machine's clock."],
+  [/^CERT_HAS_EXPIRED/, "Its certificate has expired, or an authority in its chain has. Renew it, or correct this machine's clock."],
   [/^CERT_NOT_YET_VALID/, "Its certificate is not valid yet. Correct this machine's clock, or wait."],
   [/^INVALID_PURPOSE/, 'Its certificate is not meant for servers. Issue one with the extended key usage serverAuth.'],
   [/WRONG_VERSION_NUMBER|PACKET_LENGTH_TOO_LONG/, 'It does not speak TLS on this port. Turn TLS off, or use the port of a TLS listener.'],

@@ -1,12 +1,18 @@
 /** Assembles a broker's TLS: the settings for its ports and for connections to other brokers, and the reloading of certificate files. */
+import type { X509Certificate } from 'node:crypto';
 import type { ConnectionOptions } from 'node:tls';
+import { byIdentity } from '../base/cache.ts';
 import type { Logger } from '../base/environment.ts';
+import type { AskPeersForTrust, ListenerCertificates } from '../broker/access/brokers/trust.ts';
 import type { CertificateInUse } from '../broker/access/certificate.ts';
+import type { BrokerConfig } from '../broker/config/config.ts';
 import type { SecurityConfig, TlsSettings } from '../broker/config/security.ts';
-import { ListenerTls } from '../platform/tls/listener.ts';
+import { distinct } from '../platform/tls/certification-path.ts';
+import { ListenerTls, type LoadedStores } from '../platform/tls/listener.ts';
 import type { ServerTls } from '../port/handshake.ts';
 import type { Ports } from '../port/port.ts';
 import { subjectOf } from '../security/subject.ts';
+import { CertificateReview, certificatesOf } from './certificate-review.ts';
 
 const POLL_INTERVAL_MS = 1_000;
 
@@ -14,6 +20,25 @@ interface Secured {
   readonly settings: TlsSettings;
   readonly stores: ListenerTls;
 }
+
+/**
+ * Lists each certificate of the stores once, the broker's own first. The list is cached, because every call from a broker that
+ * authenticates by certificate reads it.
+ */
+const describeCertificates = byIdentity(({ chain, authorities, required }: LoadedStores) =>
+  distinct([...chain, ...authorities, ...required]).map((certificate, at) => {
+    const isAmong = (others: readonly X509Certificate[]) => others.some(({ raw }) => raw.equals(certificate.raw));
+    const isSuperseded = authorities.some(
+      (other) =>
+        other.subject === certificate.subject &&
+        other.publicKey.equals(certificate.publicKey) &&
+        other.validToDate > certificate.validToDate,
+    );
+    const isForClients = isAmong(authorities) && !isSuperseded;
+    const neededBy: CertificateInUse['neededBy'] = isAmong(required) ? 'listener' : isForClients ? 'clients' : 'nobody';
+    return { subject: subjectOf(certificate.raw) ?? '', notAfterMs: certificate.validToDate.getTime(), isAuthority: at > 0, neededBy };
+  }),
+);
 
 export class BrokerTls {
   readonly #listeners: ReadonlyMap<string, Secured>;
@@ -46,24 +71,31 @@ export class BrokerTls {
   }
 
   certificates(): CertificateInUse[] {
-    return [...this.#listeners].flatMap(([listener, { stores }]) => {
-      const { chain, authorities } = stores.current;
-      const distinct = new Map([...chain, ...authorities].map((certificate) => [certificate.fingerprint256, certificate]));
-      return [...distinct.values()].map(({ raw, validToDate }, at) => ({
+    return [...this.#listeners].flatMap(([listener, { settings, stores }]) =>
+      describeCertificates(stores.current).map(({ neededBy, ...certificate }, at) => ({
+        ...certificate,
         listener,
-        subject: subjectOf(raw) ?? '',
-        notAfterMs: validToDate.getTime(),
-        isAuthority: at > 0,
+        neededBy: neededBy === 'clients' && settings.clientAuth === 'none' ? 'nobody' : neededBy,
         problem: at === 0 ? stores.problem : undefined,
-      }));
-    });
+      })),
+    );
   }
 
-  /** Reloads changed certificate files until the returned ports are closed. */
-  watchedWhileOpen(ports: Ports): Ports {
+  /** Returns undefined if the listener has no TLS. */
+  listenerCertificates(listener: string): ListenerCertificates | undefined {
+    const secured = this.#listeners.get(listener);
+    return secured && certificatesOf(secured.stores.current);
+  }
+
+  /** Reloads changed certificate files until the returned ports are closed. Files that other brokers would reject are not used. */
+  watchedWhileOpen(ports: Ports, config: BrokerConfig, askPeers: AskPeersForTrust): Ports {
+    const watched = Array.from(this.#listeners, ([listener, { settings, stores }]) => ({
+      stores,
+      review: new CertificateReview({ config, listener, settings, askPeers }),
+    }));
     let isOpen = true;
     const timer = setTimeout(async () => {
-      for (const { stores } of this.#listeners.values()) await stores.reloadIfChanged();
+      for (const { stores, review } of watched) await stores.reloadIfChanged(review);
       if (isOpen) timer.refresh();
     }, POLL_INTERVAL_MS).unref();
     return {

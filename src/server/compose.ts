@@ -61,7 +61,7 @@ export async function composeBroker(
     remote: await remoteOf(config),
     ...brokerDials((listener) => tls?.calling(listener), log),
     createTransport: (options) => new RpcPeerTransport({ ...options, budgetScale: config.budgetScale }),
-    serve: ({ listeners, service, logins, quotas, operations }) => {
+    serve: ({ listeners, service, logins, quotas, operations, askPeers }) => {
       guard.logins = logins;
       let served: BrokerOperations | undefined;
       void operations.then((ready) => {
@@ -90,11 +90,12 @@ export async function composeBroker(
         },
       }).then((ports) => {
         if (exposed.length > 0) log.warn('listener.exposed', { reason: exposureWarning(exposed) });
-        return tls?.watchedWhileOpen(ports) ?? ports;
+        return tls?.watchedWhileOpen(ports, config, askPeers) ?? ports;
       });
     },
     exposedListeners: exposed,
     certificates: tls && (() => tls.certificates()),
+    listenerCertificates: tls && ((listener) => tls.listenerCertificates(listener)),
     crc32,
     crc32c: nativeCrc32c,
     compression: new CompressionTable(brokerCompressions),

@@ -11,6 +11,7 @@ import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { Connect, Dial, RpcService, StreamHandler } from '../../rpc/types.ts';
 import type { SchemaWorker } from '../../schema/worker-requests.ts';
+import type { AskPeersForTrust, ListenerCertificates } from '../access/brokers/trust.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { Quotas } from '../access/quotas/quotas.ts';
@@ -66,6 +67,8 @@ export interface BrokerOptions {
   readonly exposedListeners?: readonly string[] | undefined;
   /** Returns the certificates in use. Not set if there is no TLS. */
   readonly certificates?: (() => readonly CertificateInUse[]) | undefined;
+  /** Returns what a listener presents and trusts, or undefined if it has no TLS. Other brokers ask before they renew their certificates. */
+  readonly listenerCertificates?: ((listener: string) => ListenerCertificates | undefined) | undefined;
   readonly log: Logger;
   /** Closed with the broker. Default: `log`. */
   readonly auditOutput?: AuditOutput | undefined;
@@ -92,6 +95,8 @@ export type Serve = (options: {
   readonly quotas: Pick<Quotas, 'admit'>;
   /** For protocols that are not gRPC. Resolves once this broker serves clients. */
   readonly operations: Promise<BrokerOperations>;
+  /** For the review of changed certificate files. */
+  readonly askPeers: AskPeersForTrust;
   readonly log: Logger;
 }) => Promise<BoundListeners> | BoundListeners;
 

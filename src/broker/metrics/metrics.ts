@@ -110,11 +110,27 @@ export const metrics: readonly Metric[] = [
   {
     name: 'flotilla_certificate_expiry_timestamp_seconds',
     type: 'gauge',
-    help: "Expiry time of the broker's certificate, in seconds since the epoch.",
+    help: "The earliest expiry of the broker's certificate and the authorities in its chain, in seconds since the epoch.",
+    labels: ['listener'],
+    read: ({ certificates }) => {
+      const required = certificates.filter(({ neededBy }) => neededBy === 'listener');
+      return Array.from(
+        Map.groupBy(required, ({ listener }) => listener),
+        ([listener, chain]) => ({
+          labels: { listener },
+          value: Math.min(...chain.map(({ notAfterMs }) => notAfterMs)) / 1000,
+        }),
+      );
+    },
+  },
+  {
+    name: 'flotilla_certificate_not_loaded',
+    type: 'gauge',
+    help: "1 if the listener's keystore or truststore has changed and is not in use, because it is invalid or would be rejected.",
     labels: ['listener'],
     read: ({ certificates }) =>
-      certificates.flatMap(({ listener, notAfterMs, isAuthority }) =>
-        isAuthority ? [] : { labels: { listener }, value: notAfterMs / 1000 },
+      certificates.flatMap(({ listener, isAuthority, problem }) =>
+        isAuthority ? [] : { labels: { listener }, value: Number(problem !== undefined) },
       ),
   },
   {

@@ -164,9 +164,10 @@ function reportOf(response: HealthResponse, clockMs: number): BrokerReport {
     limitedBy: response.limitedBy || undefined,
     exposedListeners: response.exposedListeners,
     connectionLimits: response.connectionLimits,
-    certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, problem }) => ({
+    certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, neededBy, problem }) => ({
       subject,
       isAuthority,
+      neededBy: neededBy || undefined,
       problem: problem || undefined,
       leftMs: Number(notAfterMs - response.clockMs),
     })),

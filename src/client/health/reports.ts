@@ -101,7 +101,12 @@ export interface CertificateReport {
   /** Milliseconds until the certificate expires, by the broker's clock. Negative if it has expired. */
   readonly leftMs: number;
   readonly isAuthority: boolean;
-  /** If the certificate's files were replaced and could not be loaded, the reason. */
+  /**
+   * Who depends on the certificate. `listener`: it is the broker's own, or an authority in its chain. `clients`: it is a trusted authority
+   * that may have issued client certificates. `nobody`: it is neither. Undefined if the broker's release does not report this.
+   */
+  readonly neededBy?: string | undefined;
+  /** If the certificate's files were replaced and are not in use, the reason. */
   readonly problem: string | undefined;
 }
 

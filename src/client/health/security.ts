@@ -2,6 +2,7 @@
 
 import { many } from '../../base/format-value.ts';
 import { type Finding, finding, isOrAre, Tally } from './findings.ts';
+import type { CertificateReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
 const DAY_MS = 86_400_000;
@@ -32,23 +33,42 @@ function certificateFindings({ reports }: HealthView): Finding[] {
   const [expired, expiring, stale] = [new Tally(), new Tally(), new Tally()];
   for (const [brokerId, { certificates = [] }] of reports) {
     // Several listeners may use the same certificate.
-    const distinct = new Map(certificates.map((certificate) => [`${certificate.subject} ${certificate.leftMs}`, certificate]));
-    for (const { subject, leftMs, isAuthority } of distinct.values()) {
+    const relevant = certificates.filter(isRelevant);
+    const byCertificate = (list: readonly CertificateReport[]) => list.map((each) => [`${each.subject} ${each.leftMs}`, each] as const);
+    const distinct = new Map([...byCertificate(relevant), ...byCertificate(relevant.filter(isRequired))]);
+    for (const certificate of distinct.values()) {
+      const { subject, leftMs, isAuthority } = certificate;
       const name = `${isAuthority ? 'authority ' : ''}${subject} on broker ${brokerId}`;
-      // An expired authority is only a notice, because a truststore may keep one that no longer signs anything.
-      if (leftMs <= 0) (isAuthority ? expiring : expired).add(() => `${name} (expired)`);
+      if (leftMs <= 0) (isRequired(certificate) ? expired : expiring).add(() => `${name} (expired)`);
       else if (leftMs < NOTICE_MS) expiring.add(() => `${name} (${timeLeft(leftMs)} left)`);
     }
     for (const problem of new Set(certificates.flatMap(({ problem }) => problem ?? []))) stale.add(() => `broker ${brokerId}: ${problem}`);
   }
-  const renew = 'Replace the files, for example with `flotilla security issue`. Brokers load them without a restart.';
+  const renew =
+    'Replace the files, for example with `flotilla security issue`. For an authority, put its renewed certificate in the keystore or truststore that has the old one. Brokers load the files without a restart.';
   const refused = `${many(expired.count, 'certificate')} expired. Clients and brokers refuse new connections.`;
-  const unloaded = `${many(stale.count, 'changed certificate file')} could not be loaded. The brokers keep using the previous certificates, but would fail to restart.`;
+  const unloaded = `${many(stale.count, 'changed certificate file')} could not be loaded, or would be rejected. The brokers keep using the previous certificates, but a restart would fail or cut them off.`;
   return [
     ...finding('certificate-expired', 'degraded', expired, refused, renew),
-    ...finding('certificate-not-loaded', 'degraded', stale, unloaded, 'Correct the files.'),
+    ...finding(
+      'certificate-not-loaded',
+      'degraded',
+      stale,
+      unloaded,
+      'Correct the files, or put the previous ones back. Do not restart these brokers until then.',
+    ),
     ...finding('certificate-expiring', 'notice', expiring, `${many(expiring.count, 'certificate')} will expire within 21 days.`, renew),
   ];
+}
+
+/** Whether nobody can connect once the certificate has expired. Older releases do not say that of authorities. */
+function isRequired({ isAuthority, neededBy }: CertificateReport): boolean {
+  return !isAuthority || neededBy === 'listener';
+}
+
+/** An authority for client certificates is worth a notice before it expires. Afterwards it is just an old entry of the truststore. */
+function isRelevant({ neededBy, leftMs }: CertificateReport): boolean {
+  return neededBy !== 'nobody' && (neededBy !== 'clients' || leftMs > 0);
 }
 
 function timeLeft(ms: number): string {

@@ -5,8 +5,9 @@ import type { SecureContext } from 'node:tls';
 import type { Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import type { Secret } from '../../base/secret.ts';
+import { invalidCertificates, requiredCertificates } from './certification-path.ts';
 import { contextOf, type TlsChoices } from './context.ts';
-import { type Passwords, readAuthorities, readIdentity, type StoreSource } from './stores.ts';
+import { type Identity, type Passwords, readAuthorities, readIdentity, type StoreSource } from './stores.ts';
 
 /** The part of a broker's TlsSettings that is needed here. */
 export interface StoreSettings extends TlsChoices {
@@ -19,12 +20,18 @@ export interface StoreSettings extends TlsChoices {
   readonly truststore: { readonly location: string | undefined; readonly certificates: string | undefined };
 }
 
-export interface LoadedStores {
+export interface LoadedStores extends Identity {
   /** Used for both directions: a broker presents the same certificate as a server and as a client. */
   readonly context: SecureContext;
-  /** The broker's own certificate first. */
-  readonly chain: readonly [X509Certificate, ...X509Certificate[]];
   readonly authorities: readonly X509Certificate[];
+  /** The listener's own certificate, and the authorities that it depends on. When one of them expires, nobody can connect. */
+  readonly required: readonly X509Certificate[];
+}
+
+/** A further check of changed files, which are readable and within their dates. */
+export interface StoreReview {
+  /** Returns the reason to keep `current`, or undefined if `changed` may be used. */
+  objectionTo(changed: LoadedStores, current: LoadedStores): Promise<string | undefined>;
 }
 
 interface Sources {
@@ -33,6 +40,8 @@ interface Sources {
 }
 
 const MAX_FILE_BYTES = 4 << 20;
+/** How often files that were readable but not acceptable are checked again. */
+const RETRY_MS = 5_000;
 
 export class ListenerTls {
   readonly #name: string;
@@ -42,7 +51,7 @@ export class ListenerTls {
   #problem: string | undefined;
   /** The content of the files at the last check, or the reason why they could not be read. */
   #seen: Sources | string;
-  /** When to try loading `#seen`. Infinity if it has already been tried. */
+  /** When to try loading `#seen`. Infinity if another attempt would have the same result. */
   #dueMs = Number.POSITIVE_INFINITY;
 
   private constructor(name: string, settings: StoreSettings, log: Logger, sources: Sources) {
@@ -58,8 +67,8 @@ export class ListenerTls {
     try {
       const tls = new ListenerTls(name, settings, log, await readSources(settings));
       // Only warn. Refusing to start would also stop the other listeners, and a renewed file is loaded without a restart.
-      const problem = dateProblem(tls.current.chain[0]);
-      if (problem !== undefined) log.warn('certificate.not-valid', { listener: name, problem });
+      const [invalid] = invalidCertificates(tls.current, Date.now());
+      if (invalid !== undefined) log.warn('certificate.not-valid', { listener: name, problem: dateProblem(invalid, tls.current) });
       return tls;
     } catch (error) {
       throw new FlotillaError('INVALID_CONFIG', `Listener ${name} can't use TLS. ${messageOf(error)}`);
@@ -79,48 +88,75 @@ export class ListenerTls {
    * Checks the files for changes. They are read by path, so a swapped symbolic link is detected too. A change is applied once two
    * consecutive checks find the same content, so that a key and its certificate can be written one after the other. Never rejects.
    */
-  async reloadIfChanged(): Promise<void> {
+  async reloadIfChanged(review?: StoreReview): Promise<void> {
     const found = await readSources(this.#settings).catch(messageOf);
     if (!isSame(found, this.#seen)) {
       this.#seen = found;
       this.#dueMs = 0;
     } else if (Date.now() >= this.#dueMs) {
       this.#dueMs = Number.POSITIVE_INFINITY;
-      const problem = typeof found === 'string' ? found : this.#reload(found);
+      const problem = typeof found === 'string' ? found : await this.#reload(found, review);
       if (problem !== undefined && problem !== this.#problem) this.#log.warn('certificates.not-loaded', { listener: this.#name, problem });
       this.#problem = problem;
     }
   }
 
-  /** Loads the new certificates. Returns the reason if that fails. */
-  #reload(sources: Sources): string | undefined {
+  /** Loads the changed files. Returns the reason if they are not used, or only in part. */
+  async #reload(sources: Sources, review: StoreReview | undefined): Promise<string | undefined> {
     try {
-      const loaded = load(this.#settings, sources);
-      const [own] = loaded.chain;
-      const problem = own.raw.equals(this.#current.chain[0].raw) ? undefined : dateProblem(own);
-      if (problem !== undefined) {
-        if (own.validFromDate.getTime() > Date.now()) this.#dueMs = own.validFromDate.getTime();
-        return problem;
-      }
-      this.#current = loaded;
-      this.#log.info('certificates.loaded', { listener: this.#name, serial: own.serialNumber, expires: own.validToDate.toISOString() });
-      return undefined;
+      const changed = load(this.#settings, sources);
+      const objection = await this.#useIfAcceptable(changed, review);
+      if (objection === undefined) return undefined;
+      // The objection can end without another change to the files: a date arrives, or another broker gets its new truststore.
+      this.#dueMs = Date.now() + RETRY_MS;
+      // If all brokers get a new authority and a new certificate at once, each must trust the authority before any can use its certificate.
+      const current = this.#current;
+      if (!areSame(changed.authorities, current.authorities) && !areSame(changed.chain, current.chain))
+        await this.#useIfAcceptable(storesOf(current, changed.authorities, this.#settings), review);
+      return objection;
     } catch (error) {
       return messageOf(error);
     }
+  }
+
+  /** Returns the reason if the stores are not acceptable. */
+  async #useIfAcceptable(changed: LoadedStores, review: StoreReview | undefined): Promise<string | undefined> {
+    // A certificate that is already in use and invalid must not block a change to the others.
+    const known = invalidCertificates(this.#current, Date.now());
+    const invalid = invalidCertificates(changed, Date.now()).find(({ raw }) => !known.some((each) => each.raw.equals(raw)));
+    const objection = invalid === undefined ? await review?.objectionTo(changed, this.#current) : dateProblem(invalid, changed);
+    if (objection !== undefined) return objection;
+    this.#current = changed;
+    const [own] = changed.chain;
+    this.#log.info('certificates.loaded', { listener: this.#name, serial: own.serialNumber, expires: own.validToDate.toISOString() });
+    return undefined;
   }
 }
 
 function load(settings: StoreSettings, sources: Sources): LoadedStores {
   const identity = readIdentity(sources.keystore, settings.keystore);
-  const authorities = sources.truststore === undefined ? [] : readAuthorities(sources.truststore);
-  return { context: contextOf(identity, authorities, settings), chain: identity.chain, authorities };
+  return storesOf(identity, sources.truststore === undefined ? [] : readAuthorities(sources.truststore), settings);
 }
 
-function dateProblem({ validFromDate, validToDate }: X509Certificate): string | undefined {
-  if (validToDate.getTime() < Date.now()) return `The keystore's certificate expired on ${validToDate.toISOString()}. Renew it.`;
-  if (validFromDate.getTime() <= Date.now()) return undefined;
-  return `The keystore's certificate is not valid before ${validFromDate.toISOString()}. Wait, or correct this machine's clock.`;
+function storesOf({ key, chain }: Identity, authorities: readonly X509Certificate[], settings: StoreSettings): LoadedStores {
+  const context = contextOf({ key, chain }, authorities, settings);
+  return { key, chain, authorities, context, required: requiredCertificates({ chain, authorities }, Date.now()) };
+}
+
+function areSame(some: readonly X509Certificate[], others: readonly X509Certificate[]): boolean {
+  return some.length === others.length && some.every(({ raw }, at) => others[at]?.raw.equals(raw));
+}
+
+/** Describes a certificate of the stores that has expired or is not valid yet. */
+function dateProblem(certificate: X509Certificate, { chain }: LoadedStores): string {
+  const { validFromDate, validToDate } = certificate;
+  const store = chain.includes(certificate) ? 'keystore' : 'truststore';
+  const name =
+    certificate === chain[0]
+      ? "The keystore's certificate"
+      : `The authority ${certificate.subject.split('\n').toReversed().join(',')} in the ${store}`;
+  if (validToDate.getTime() < Date.now()) return `${name} expired on ${validToDate.toISOString()}. Renew it.`;
+  return `${name} is not valid before ${validFromDate.toISOString()}. Wait, or correct this machine's clock.`;
 }
 
 async function readSources({ keystore, truststore }: StoreSettings): Promise<Sources> {

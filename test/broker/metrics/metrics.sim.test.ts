@@ -69,12 +69,24 @@ it('while a broker is down, the others report under-replicated partitions and th
   expect(await read('flotilla_replicas_leaderless')).toEqual([0, 0, 0]);
 });
 
-it('a listener has one expiry time, which is that of the broker’s own certificate', async () => {
+it('a listener has one expiry time, which is the earliest in its chain', async () => {
   const now = await world.settle(world.cluster.machines[0]!.broker!.observe());
-  const own = { listener: 'SSL', subject: 'CN=broker', notAfterMs: 5_000, isAuthority: false, problem: undefined };
-  const authority = { ...own, subject: 'CN=authority', notAfterMs: 9_000, isAuthority: true };
+  const own = {
+    listener: 'SSL',
+    subject: 'CN=broker',
+    notAfterMs: 5_000,
+    isAuthority: false,
+    neededBy: 'listener',
+    problem: undefined,
+  } as const;
+  const authority = { ...own, subject: 'CN=authority', notAfterMs: 3_000, isAuthority: true };
+  const unrelated = { ...authority, notAfterMs: 1_000, neededBy: 'clients' } as const;
+  const other = { ...own, listener: 'OTHER' };
   const metric = metrics.find(({ name }) => name === 'flotilla_certificate_expiry_timestamp_seconds');
-  expect(metric?.read({ ...now, certificates: [own, authority] })).toEqual([{ labels: { listener: 'SSL' }, value: 5 }]);
+  expect(metric?.read({ ...now, certificates: [own, authority, unrelated, other] })).toEqual([
+    { labels: { listener: 'SSL' }, value: 3 },
+    { labels: { listener: 'OTHER' }, value: 5 },
+  ]);
 });
 
 it('topics have their own totals up to a limit, the rest share one, and deleted topics free their slots', () => {

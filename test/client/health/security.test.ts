@@ -27,6 +27,16 @@ it.each([
   [{ leftMs: DAY_MS }, ['healthy', 'certificate-expiring: CN=broker-2 on broker 2 (24 hours left)']],
   [{ leftMs: -1 }, ['degraded', 'certificate-expired: CN=broker-2 on broker 2 (expired)']],
   [{ leftMs: -1, isAuthority: true }, ['healthy', 'certificate-expiring: authority CN=broker-2 on broker 2 (expired)']],
+  [
+    { leftMs: -1, isAuthority: true, neededBy: 'listener' },
+    ['degraded', 'certificate-expired: authority CN=broker-2 on broker 2 (expired)'],
+  ],
+  [
+    { leftMs: DAY_MS, isAuthority: true, neededBy: 'clients' },
+    ['healthy', 'certificate-expiring: authority CN=broker-2 on broker 2 (24 hours left)'],
+  ],
+  [{ leftMs: -1, isAuthority: true, neededBy: 'clients' }, ['healthy']],
+  [{ leftMs: DAY_MS, isAuthority: true, neededBy: 'nobody' }, ['healthy']],
   [{ problem: 'the key does not match' }, ['degraded', 'certificate-not-loaded: broker 2: the key does not match']],
 ])('a certificate with %j that two listeners use is named once', (more, expected) => {
   expect(judged({ certificates: [certificate(more), certificate(more)] })).toEqual(expected);

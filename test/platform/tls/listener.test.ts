@@ -154,8 +154,8 @@ describe('changed files', () => {
 test('a broker lists each certificate in use once', async () => {
   const tls = await brokerTls(settingsOf({ ...expired, cert: expired.cert + ca }, foreignCa + ca));
   expect(tls.certificates()).toMatchObject([
-    { listener: 'SSL', subject: 'CN=expired', notAfterMs: Date.UTC(2021, 0), isAuthority: false, problem: undefined },
-    { subject: 'CN=Test authority', isAuthority: true },
-    { subject: 'CN=Another authority', isAuthority: true },
+    { listener: 'SSL', subject: 'CN=expired', notAfterMs: Date.UTC(2021, 0), isAuthority: false, neededBy: 'listener', problem: undefined },
+    { subject: 'CN=Test authority', isAuthority: true, neededBy: 'listener' },
+    { subject: 'CN=Another authority', isAuthority: true, neededBy: 'nobody' },
   ]);
 });

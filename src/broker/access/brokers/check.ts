@@ -6,7 +6,7 @@ import { userPrincipal } from '../../../security/principal.ts';
 import { principalMapper } from '../../../security/principal-mapping.ts';
 import { listenersForBrokers } from '../../config/broker-listeners.ts';
 import type { BrokerConfig } from '../../config/config.ts';
-import { isSecured } from '../../config/security.ts';
+import { isSecured, type SecurityConfig } from '../../config/security.ts';
 import { type BrokerProof, CLUSTER_SCHEME, type ProofResponse, SAME_SECRET } from './proof.ts';
 
 export interface BrokerCheckOptions {
@@ -84,14 +84,19 @@ export class BrokerCheck {
   }
 
   #hasBrokerCertificate({ listener, certificate }: CallContext): boolean {
-    const { listeners, superUsers } = this.#options.config.security;
-    const tls = listeners.get(listener)?.tls;
-    // Certificates that have only alternative names all share the empty subject.
-    if (tls === undefined || certificate === undefined || certificate === '') return false;
-    if (certificate === this.#options.ownSubject(listener)) return true;
-    const name = principalMapper(tls.principalMappingRules)(certificate);
-    return name !== undefined && superUsers.has(userPrincipal(name));
+    const { config, ownSubject } = this.#options;
+    return certificate !== undefined && isBrokerSubject(config.security, listener, certificate, ownSubject(listener));
   }
+}
+
+/** Whether a verified certificate with this subject identifies a broker. `ownSubject` is that of the checking broker's certificate. */
+export function isBrokerSubject(security: SecurityConfig, listener: string, subject: string, ownSubject: string | undefined): boolean {
+  const tls = security.listeners.get(listener)?.tls;
+  // Certificates that have only alternative names all share the empty subject.
+  if (tls === undefined || subject === '') return false;
+  if (subject === ownSubject) return true;
+  const name = principalMapper(tls.principalMappingRules)(subject);
+  return name !== undefined && security.superUsers.has(userPrincipal(name));
 }
 
 function notABroker(message: string): FlotillaError {

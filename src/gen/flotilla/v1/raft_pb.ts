@@ -10,7 +10,78 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/raft.proto.
  */
 export const file_flotilla_v1_raft: GenFile = /*@__PURE__*/
-  fileDesc("ChZmbG90aWxsYS92MS9yYWZ0LnByb3RvEgtmbG90aWxsYS52MSIOCgxQcm92ZVJlcXVlc3QiMQoNUHJvdmVSZXNwb25zZRIRCgljaGFsbGVuZ2UYASABKAkSDQoFcHJvb2YYAiABKAkiHAoJUGVlckZyYW1lEg8KB3BheWxvYWQYASABKAwiOgoPSWRlbnRpZnlSZXF1ZXN0EhEKCWJyb2tlcl9pZBgBIAEoDRIUCgxkaXJlY3RvcnlfaWQYAiABKAki3wEKEElkZW50aWZ5UmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhQKDGRpcmVjdG9yeV9pZBgCIAEoCRISCgpjbHVzdGVyX2lkGAMgASgJEioKBnZvdGVycxgEIAMoCzIaLmZsb3RpbGxhLnYxLlZvdGVySWRlbnRpdHkSGQoRcXVvcnVtX2dlbmVyYXRpb24YBSABKA0SEwoLaW5jYXJuYXRpb24YBiABKAMSMgoKcmVnaXN0ZXJlZBgHIAEoCzIeLmZsb3RpbGxhLnYxLlJlZ2lzdGVyZWRQcm9jZXNzIj4KEVJlZ2lzdGVyZWRQcm9jZXNzEhMKC2luY2FybmF0aW9uGAEgASgDEhQKDHBlZXJfYWRkcmVzcxgCIAEoCSJMCg1Wb3RlcklkZW50aXR5EhIKCnJlcGxpY2FfaWQYASABKAMSEQoJYnJva2VyX2lkGAIgASgNEhQKDGRpcmVjdG9yeV9pZBgDIAEoCTLRAgoEUmFmdBI+CghFeGNoYW5nZRIWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZRoWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZSgBMAESQAoKSGVhcnRiZWF0cxIWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZRoWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZSgBMAESOgoEQnVsaxIWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZRoWLmZsb3RpbGxhLnYxLlBlZXJGcmFtZSgBMAESRwoISWRlbnRpZnkSHC5mbG90aWxsYS52MS5JZGVudGlmeVJlcXVlc3QaHS5mbG90aWxsYS52MS5JZGVudGlmeVJlc3BvbnNlEkIKBVByb3ZlEhkuZmxvdGlsbGEudjEuUHJvdmVSZXF1ZXN0GhouZmxvdGlsbGEudjEuUHJvdmVSZXNwb25zZSgBMAFiBnByb3RvMw");
+  fileDesc("ChZmbG90aWxsYS92MS9yYWZ0LnByb3RvEgtmbG90aWxsYS52MSI5ChREZXNjcmliZVRydXN0UmVxdWVzdBIQCghsaXN0ZW5lchgBIAEoCRIPCgdzdWJqZWN0GAIgASgJIoMBChVEZXNjcmliZVRydXN0UmVzcG9uc2USDwoHc3ViamVjdBgBIAEoCRINCgVjaGFpbhgCIAMoDBITCgthdXRob3JpdGllcxgDIAMoDBIcChRhc2tzX2Zvcl9jZXJ0aWZpY2F0ZRgEIAEoCBIXCg9hY2NlcHRzX3N1YmplY3QYBSABKAgiDgoMUHJvdmVSZXF1ZXN0IjEKDVByb3ZlUmVzcG9uc2USEQoJY2hhbGxlbmdlGAEgASgJEg0KBXByb29mGAIgASgJIhwKCVBlZXJGcmFtZRIPCgdwYXlsb2FkGAEgASgMIjoKD0lkZW50aWZ5UmVxdWVzdBIRCglicm9rZXJfaWQYASABKA0SFAoMZGlyZWN0b3J5X2lkGAIgASgJIt8BChBJZGVudGlmeVJlc3BvbnNlEhEKCWJyb2tlcl9pZBgBIAEoDRIUCgxkaXJlY3RvcnlfaWQYAiABKAkSEgoKY2x1c3Rlcl9pZBgDIAEoCRIqCgZ2b3RlcnMYBCADKAsyGi5mbG90aWxsYS52MS5Wb3RlcklkZW50aXR5EhkKEXF1b3J1bV9nZW5lcmF0aW9uGAUgASgNEhMKC2luY2FybmF0aW9uGAYgASgDEjIKCnJlZ2lzdGVyZWQYByABKAsyHi5mbG90aWxsYS52MS5SZWdpc3RlcmVkUHJvY2VzcyI+ChFSZWdpc3RlcmVkUHJvY2VzcxITCgtpbmNhcm5hdGlvbhgBIAEoAxIUCgxwZWVyX2FkZHJlc3MYAiABKAkiTAoNVm90ZXJJZGVudGl0eRISCgpyZXBsaWNhX2lkGAEgASgDEhEKCWJyb2tlcl9pZBgCIAEoDRIUCgxkaXJlY3RvcnlfaWQYAyABKAkyqQMKBFJhZnQSPgoIRXhjaGFuZ2USFi5mbG90aWxsYS52MS5QZWVyRnJhbWUaFi5mbG90aWxsYS52MS5QZWVyRnJhbWUoATABEkAKCkhlYXJ0YmVhdHMSFi5mbG90aWxsYS52MS5QZWVyRnJhbWUaFi5mbG90aWxsYS52MS5QZWVyRnJhbWUoATABEjoKBEJ1bGsSFi5mbG90aWxsYS52MS5QZWVyRnJhbWUaFi5mbG90aWxsYS52MS5QZWVyRnJhbWUoATABEkcKCElkZW50aWZ5EhwuZmxvdGlsbGEudjEuSWRlbnRpZnlSZXF1ZXN0Gh0uZmxvdGlsbGEudjEuSWRlbnRpZnlSZXNwb25zZRJCCgVQcm92ZRIZLmZsb3RpbGxhLnYxLlByb3ZlUmVxdWVzdBoaLmZsb3RpbGxhLnYxLlByb3ZlUmVzcG9uc2UoATABElYKDURlc2NyaWJlVHJ1c3QSIS5mbG90aWxsYS52MS5EZXNjcmliZVRydXN0UmVxdWVzdBoiLmZsb3RpbGxhLnYxLkRlc2NyaWJlVHJ1c3RSZXNwb25zZWIGcHJvdG8z");
+
+/**
+ * @generated from message flotilla.v1.DescribeTrustRequest
+ */
+export type DescribeTrustRequest = Message<"flotilla.v1.DescribeTrustRequest"> & {
+  /**
+   * @generated from field: string listener = 1;
+   */
+  listener: string;
+
+  /**
+   * The subject (RFC 2253) of the certificate that the caller intends to use.
+   *
+   * @generated from field: string subject = 2;
+   */
+  subject: string;
+};
+
+/**
+ * Describes the message flotilla.v1.DescribeTrustRequest.
+ * Use `create(DescribeTrustRequestSchema)` to create a new message.
+ */
+export const DescribeTrustRequestSchema: GenMessage<DescribeTrustRequest> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_raft, 0);
+
+/**
+ * Empty if the broker has no listener of that name with TLS.
+ *
+ * @generated from message flotilla.v1.DescribeTrustResponse
+ */
+export type DescribeTrustResponse = Message<"flotilla.v1.DescribeTrustResponse"> & {
+  /**
+   * The subject (RFC 2253) of the broker's own certificate.
+   *
+   * @generated from field: string subject = 1;
+   */
+  subject: string;
+
+  /**
+   * The certificates that the listener presents, in DER, the broker's own first.
+   *
+   * @generated from field: repeated bytes chain = 2;
+   */
+  chain: Uint8Array[];
+
+  /**
+   * The truststore, in DER. Empty if the broker trusts Node's authorities.
+   *
+   * @generated from field: repeated bytes authorities = 3;
+   */
+  authorities: Uint8Array[];
+
+  /**
+   * @generated from field: bool asks_for_certificate = 4;
+   */
+  asksForCertificate: boolean;
+
+  /**
+   * Whether the broker would accept a certificate with the request's subject as another broker's.
+   *
+   * @generated from field: bool accepts_subject = 5;
+   */
+  acceptsSubject: boolean;
+};
+
+/**
+ * Describes the message flotilla.v1.DescribeTrustResponse.
+ * Use `create(DescribeTrustResponseSchema)` to create a new message.
+ */
+export const DescribeTrustResponseSchema: GenMessage<DescribeTrustResponse> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_raft, 1);
 
 /**
  * @generated from message flotilla.v1.ProveRequest
@@ -23,7 +94,7 @@ export type ProveRequest = Message<"flotilla.v1.ProveRequest"> & {
  * Use `create(ProveRequestSchema)` to create a new message.
  */
 export const ProveRequestSchema: GenMessage<ProveRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 0);
+  messageDesc(file_flotilla_v1_raft, 2);
 
 /**
  * @generated from message flotilla.v1.ProveResponse
@@ -47,7 +118,7 @@ export type ProveResponse = Message<"flotilla.v1.ProveResponse"> & {
  * Use `create(ProveResponseSchema)` to create a new message.
  */
 export const ProveResponseSchema: GenMessage<ProveResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 1);
+  messageDesc(file_flotilla_v1_raft, 3);
 
 /**
  * @generated from message flotilla.v1.PeerFrame
@@ -66,7 +137,7 @@ export type PeerFrame = Message<"flotilla.v1.PeerFrame"> & {
  * Use `create(PeerFrameSchema)` to create a new message.
  */
 export const PeerFrameSchema: GenMessage<PeerFrame> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 2);
+  messageDesc(file_flotilla_v1_raft, 4);
 
 /**
  * @generated from message flotilla.v1.IdentifyRequest
@@ -88,7 +159,7 @@ export type IdentifyRequest = Message<"flotilla.v1.IdentifyRequest"> & {
  * Use `create(IdentifyRequestSchema)` to create a new message.
  */
 export const IdentifyRequestSchema: GenMessage<IdentifyRequest> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 3);
+  messageDesc(file_flotilla_v1_raft, 5);
 
 /**
  * @generated from message flotilla.v1.IdentifyResponse
@@ -143,7 +214,7 @@ export type IdentifyResponse = Message<"flotilla.v1.IdentifyResponse"> & {
  * Use `create(IdentifyResponseSchema)` to create a new message.
  */
 export const IdentifyResponseSchema: GenMessage<IdentifyResponse> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 4);
+  messageDesc(file_flotilla_v1_raft, 6);
 
 /**
  * @generated from message flotilla.v1.RegisteredProcess
@@ -167,7 +238,7 @@ export type RegisteredProcess = Message<"flotilla.v1.RegisteredProcess"> & {
  * Use `create(RegisteredProcessSchema)` to create a new message.
  */
 export const RegisteredProcessSchema: GenMessage<RegisteredProcess> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 5);
+  messageDesc(file_flotilla_v1_raft, 7);
 
 /**
  * @generated from message flotilla.v1.VoterIdentity
@@ -194,7 +265,7 @@ export type VoterIdentity = Message<"flotilla.v1.VoterIdentity"> & {
  * Use `create(VoterIdentitySchema)` to create a new message.
  */
 export const VoterIdentitySchema: GenMessage<VoterIdentity> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_raft, 6);
+  messageDesc(file_flotilla_v1_raft, 8);
 
 /**
  * Calls between brokers. The metadata of each stream identifies the caller (cluster id, broker id, directory id, incarnation) and the
@@ -254,6 +325,16 @@ export const Raft: GenService<{
     methodKind: "bidi_streaming";
     input: typeof ProveRequestSchema;
     output: typeof ProveResponseSchema;
+  },
+  /**
+   * Returns the certificates that a listener presents and trusts. A broker asks before it switches to changed certificate files.
+   *
+   * @generated from rpc flotilla.v1.Raft.DescribeTrust
+   */
+  describeTrust: {
+    methodKind: "unary";
+    input: typeof DescribeTrustRequestSchema;
+    output: typeof DescribeTrustResponseSchema;
   },
 }> = /*@__PURE__*/
   serviceDesc(file_flotilla_v1_raft, 0);
