@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, db15f459e2212c1f: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, a6553f84f9ce91b2: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.

@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, af0e30711c8d36f1: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, d4fc9dfc72f0c866: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
@@ -389,6 +389,38 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: 'The p99 commit latency on {{ $labels.instance }} is {{ $value | humanizeDuration }}'
+  
+    - name: flotilla-listeners
+      rules:
+        - alert: FlotillaListenerFillsUp
+          expr: flotilla_client_connections >= 0.8 * flotilla_client_connections_max
+          for: 2m
+          labels: { severity: warning }
+          annotations:
+            summary: 'Clients hold {{ $value }} connections to listener {{ $labels.listener }} of {{ $labels.instance }}, which is close to the limit {{ $labels.limit }}'
+        - alert: FlotillaListenerFull
+          expr: flotilla_client_connections{limit!="max.connections.per.ip"} >= flotilla_client_connections_max
+          for: 1m
+          labels: { severity: critical }
+          annotations:
+            summary: 'Listener {{ $labels.listener }} of {{ $labels.instance }} has reached the limit {{ $labels.limit }}, and refuses new clients'
+        - alert: FlotillaCertificateExpiresSoon
+          expr: flotilla_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+          for: 10m
+          labels: { severity: warning }
+          annotations:
+            summary: 'A certificate in the chain of listener {{ $labels.listener }} of {{ $labels.instance }} expires within 14 days'
+        - alert: FlotillaCertificateExpires
+          expr: flotilla_certificate_expiry_timestamp_seconds - time() < 86400
+          labels: { severity: critical }
+          annotations:
+            summary: 'A certificate in the chain of listener {{ $labels.listener }} of {{ $labels.instance }} has expired, or will within a day'
+        - alert: FlotillaCertificateNotLoaded
+          expr: flotilla_certificate_not_loaded == 1
+          for: 10m
+          labels: { severity: warning }
+          annotations:
+            summary: 'Listener {{ $labels.listener }} of {{ $labels.instance }} does not use its changed certificate files'
   
     - name: flotilla-replicas
       rules:

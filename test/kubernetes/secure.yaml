@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 2574999afd32ec38: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 66245cc0002149eb: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
