@@ -11,6 +11,8 @@ import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
 import { MetadataStore } from '../metadata/view.ts';
 import type { Replica } from '../raft/types.ts';
 import { Audit } from './access/authorization/audit.ts';
+import type { BrokerAuthorizer } from './access/authorization/broker-authorizer.ts';
+import { askPeersForTrust, describeTrustHandler } from './access/brokers/trust.ts';
 import { Logins } from './access/logins/logins.ts';
 import { Quotas } from './access/quotas/quotas.ts';
 import { openAccess } from './assembly/access.ts';
@@ -82,13 +84,19 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
   const dispatcher = new Dispatcher(options.environment, listenersForBrokers(options.config));
   let broker: RunningBroker | undefined;
   dispatcher.addUnary(identifyHandler(dataDirectory, (requester) => broker?.registered(requester)));
+  dispatcher.addUnary(describeTrustHandler(options.config.security, options.listenerCertificates));
   try {
     const operations = Promise.withResolvers<BrokerOperations>();
     const { listeners } = options.config;
-    const service = gate(withRequestQuota(dispatcher, { quotas, environment: options.environment }), logins, () => [
-      ...(broker?.addresses.values() ?? []),
-    ]);
-    const served = await options.serve({ listeners, service, logins, quotas, operations: operations.promise, log: options.log });
+    const addresses = () => [...(broker?.addresses.values() ?? [])];
+    const service = gate(
+      withRequestQuota(dispatcher, { quotas, environment: options.environment }),
+      logins,
+      addresses,
+      () => broker?.authorizer,
+    );
+    const askPeers = askPeersForTrust(options.config, metadata, options.connect);
+    const served = await options.serve({ listeners, service, logins, quotas, operations: operations.promise, askPeers, log: options.log });
     parts.add('listeners', {
       stop: (leftMs) => {
         dispatcher.clear();
@@ -169,6 +177,8 @@ class RunningBroker implements Broker {
     return {
       ready: this.readiness.ready,
       connections: served.connections,
+      connectionUsage: served.usage?.() ?? [],
+      connectionRefusals: served.refusals?.() ?? [],
       requests: dispatcher.requests,
       logins: logins.counts,
       certificates: options.certificates?.() ?? [],
@@ -193,6 +203,10 @@ class RunningBroker implements Broker {
 
   get replicas(): Iterable<Replica> {
     return this.#assembly?.assemblyContext.host.replicas ?? [];
+  }
+
+  get authorizer(): BrokerAuthorizer | undefined {
+    return this.#assembly?.hosted.broker.authorizer;
   }
 
   get scrubber(): Scrubber | undefined {
@@ -236,6 +250,7 @@ class RunningBroker implements Broker {
       quotas,
       parts,
       advertised: this.addresses,
+      connectionUsage: () => this.#listening.served.usage?.() ?? [],
       stopping: () => this.#stopping.signal.aborted,
       refused: (error) => this.#refused(error),
     });

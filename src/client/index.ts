@@ -10,6 +10,7 @@ export type {
   DiskUsage,
   SpaceNeed,
 } from '../base/balancer-status.ts';
+export type { ConnectionHolder, ConnectionUsage } from '../base/connection-usage.ts';
 export type { LogFields } from '../base/environment.ts';
 export { type ErrorCode, FlotillaError } from '../base/errors.ts';
 export type { MoveReason } from '../base/move-reasons.ts';

@@ -1,5 +1,6 @@
 /** The dependencies that are injected into a broker: everything that is impure or belongs to a transport. */
 import type { Compute } from '../../base/compute.ts';
+import type { ConnectionRefusals, ConnectionUsage } from '../../base/connection-usage.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import type { AuditOutput, Disk, Environment, Logger, LogLevel, StateStore } from '../../base/environment.ts';
 import type { BrokerId } from '../../base/ids.ts';
@@ -10,6 +11,7 @@ import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
 import type { Connect, Dial, RpcService, StreamHandler } from '../../rpc/types.ts';
 import type { SchemaWorker } from '../../schema/worker-requests.ts';
+import type { AskPeersForTrust, ListenerCertificates } from '../access/brokers/trust.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { Quotas } from '../access/quotas/quotas.ts';
@@ -65,6 +67,8 @@ export interface BrokerOptions {
   readonly exposedListeners?: readonly string[] | undefined;
   /** Returns the certificates in use. Not set if there is no TLS. */
   readonly certificates?: (() => readonly CertificateInUse[]) | undefined;
+  /** Returns what a listener presents and trusts, or undefined if it has no TLS. Other brokers ask before they renew their certificates. */
+  readonly listenerCertificates?: ((listener: string) => ListenerCertificates | undefined) | undefined;
   readonly log: Logger;
   /** Closed with the broker. Default: `log`. */
   readonly auditOutput?: AuditOutput | undefined;
@@ -91,6 +95,8 @@ export type Serve = (options: {
   readonly quotas: Pick<Quotas, 'admit'>;
   /** For protocols that are not gRPC. Resolves once this broker serves clients. */
   readonly operations: Promise<BrokerOperations>;
+  /** For the review of changed certificate files. */
+  readonly askPeers: AskPeersForTrust;
   readonly log: Logger;
 }) => Promise<BoundListeners> | BoundListeners;
 
@@ -99,5 +105,8 @@ export interface BoundListeners {
   readonly addresses: ReadonlyMap<string, string>;
   /** The number of open connections across all listeners. */
   readonly connections: number;
+  /** Returns how much of each connection limit the clients use. Not set if there are no limits, as in a simulation. */
+  usage?(): readonly ConnectionUsage[];
+  refusals?(): readonly ConnectionRefusals[];
   close(deadlineMs: number): Promise<void>;
 }

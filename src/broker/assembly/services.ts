@@ -70,6 +70,7 @@ export function serveHealth({ assemblyContext, hosted, quorum, upkeep }: BrokerC
       balancer: () => quorum.quorum.controller?.balancerReport(),
       certificates,
       exposedListeners,
+      connectionUsage: assemblyContext.connectionUsage,
     }),
   );
 }

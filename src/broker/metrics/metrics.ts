@@ -64,6 +64,28 @@ export const metrics: readonly Metric[] = [
     read: ({ connections }) => one(connections),
   },
   {
+    name: 'flotilla_client_connections',
+    type: 'gauge',
+    help: "Clients' connections that count against a limit: `open-files`, `flotilla.http.max.connections`, and if they are set, `max.connections` and `max.connections.per.ip`. For the last, those of the address that is closest to its limit.",
+    labels: ['listener', 'limit'],
+    read: ({ connectionUsage }) => connectionUsage.map(({ listener, limit, open }) => ({ labels: { listener, limit }, value: open })),
+  },
+  {
+    name: 'flotilla_client_connections_max',
+    type: 'gauge',
+    help: 'The value of `flotilla_client_connections` at which the listener refuses clients.',
+    labels: ['listener', 'limit'],
+    read: ({ connectionUsage }) => connectionUsage.map(({ listener, limit, max }) => ({ labels: { listener, limit }, value: max })),
+  },
+  {
+    name: 'flotilla_connections_refused_total',
+    type: 'counter',
+    help: 'Connections that were refused because of a limit, or because of the quota `connection_creation_rate`.',
+    labels: ['listener', 'limit'],
+    read: ({ connectionRefusals }) =>
+      connectionRefusals.map(({ listener, limit, count }) => ({ labels: { listener, limit }, value: count })),
+  },
+  {
     name: 'flotilla_logins_total',
     type: 'counter',
     help: 'Logins by outcome: `ok`, `failed`, `unavailable` (the login could not be checked, and the client retries) or `remembered` (a gRPC or HTTP call with a password or token that was already verified).',
@@ -88,11 +110,27 @@ export const metrics: readonly Metric[] = [
   {
     name: 'flotilla_certificate_expiry_timestamp_seconds',
     type: 'gauge',
-    help: "Expiry time of the broker's certificate, in seconds since the epoch.",
+    help: "The earliest expiry of the broker's certificate and the authorities in its chain, in seconds since the epoch.",
+    labels: ['listener'],
+    read: ({ certificates }) => {
+      const required = certificates.filter(({ neededBy }) => neededBy === 'listener');
+      return Array.from(
+        Map.groupBy(required, ({ listener }) => listener),
+        ([listener, chain]) => ({
+          labels: { listener },
+          value: Math.min(...chain.map(({ notAfterMs }) => notAfterMs)) / 1000,
+        }),
+      );
+    },
+  },
+  {
+    name: 'flotilla_certificate_not_loaded',
+    type: 'gauge',
+    help: "1 if the listener's keystore or truststore has changed and is not in use, because it is invalid or would be rejected.",
     labels: ['listener'],
     read: ({ certificates }) =>
-      certificates.flatMap(({ listener, notAfterMs, isAuthority }) =>
-        isAuthority ? [] : { labels: { listener }, value: notAfterMs / 1000 },
+      certificates.flatMap(({ listener, isAuthority, problem }) =>
+        isAuthority ? [] : { labels: { listener }, value: Number(problem !== undefined) },
       ),
   },
   {

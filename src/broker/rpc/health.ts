@@ -5,6 +5,7 @@
 
 import { create } from '@bufbuild/protobuf';
 import type { BalancerReport } from '../../base/balancer-status.ts';
+import type { ConnectionUsage } from '../../base/connection-usage.ts';
 import { formatGroupName, METADATA_NAME } from '../../base/group-name.ts';
 import { METADATA_TOPIC_ID, type TopicId, topicIdToBytes } from '../../base/ids.ts';
 import { RELEASE } from '../../base/release.ts';
@@ -67,6 +68,7 @@ export interface HealthOptions {
   /** Returns the balancer's report if this broker is the active controller. */
   readonly balancer: () => BalancerReport | undefined;
   readonly exposedListeners?: readonly string[] | undefined;
+  readonly connectionUsage: () => readonly ConnectionUsage[];
   /** Returns the certificates in use. Not set if there is no TLS. */
   readonly certificates?: (() => readonly CertificateInUse[]) | undefined;
 }
@@ -114,6 +116,7 @@ function ownHealth(options: HealthOptions): HealthResponse {
       notAfterMs: BigInt(notAfterMs),
       problem,
     })),
+    connectionLimits: options.connectionUsage().map((usage) => ({ ...usage, holders: [...usage.holders] })),
     limitedBy: context.admission.heldTime.limit ?? '',
     quorumRecoveredOn: recoveredAlone(image) ?? 0,
     ...(space !== undefined && {

@@ -168,9 +168,11 @@ function reportOf(response: HealthResponse, clockMs: number): BrokerReport {
     balancer: response.balancer && balancerReportOf(response.balancer),
     limitedBy: response.limitedBy || undefined,
     exposedListeners: response.exposedListeners,
-    certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, problem }) => ({
+    connectionLimits: response.connectionLimits,
+    certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, neededBy, problem }) => ({
       subject,
       isAuthority,
+      neededBy: neededBy || undefined,
       problem: problem || undefined,
       leftMs: Number(notAfterMs - response.clockMs),
     })),

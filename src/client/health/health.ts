@@ -7,6 +7,7 @@ import { many } from '../../base/format-value.ts';
 import type { StoreHealth } from '../../contracts/tiers.ts';
 import { balancerFindings } from './balancer.ts';
 import { brokerFindings } from './brokers.ts';
+import { connectionFindings } from './connections.ts';
 import { type Finding, type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
 import { flawFindings } from './flaws.ts';
 import { linkFindings } from './links.ts';
@@ -51,6 +52,7 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     ...spreadFindings(view),
     ...balancerFindings(view),
     ...replicaCountFindings(view),
+    ...connectionFindings(view),
     ...securityFindings(view),
     ...flawFindings(view),
     ...storeFindings(view),

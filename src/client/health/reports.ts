@@ -1,5 +1,6 @@
 /** The brokers' reports on themselves and their replicas, which are the input of a health assessment (health.ts). */
 import type { BalancerReport } from '../../base/balancer-status.ts';
+import type { ConnectionUsage } from '../../base/connection-usage.ts';
 import type { FlotillaError } from '../../base/errors.ts';
 import type { LinkProblem } from '../../contracts/link-health.ts';
 import type { StoreReport } from '../../contracts/tiers.ts';
@@ -70,6 +71,8 @@ export interface BrokerReport {
   readonly limitedBy?: string | undefined;
   /** The names of the listeners that other machines can reach and that lack TLS or a login. Undefined for a legacy broker. */
   readonly exposedListeners?: readonly string[] | undefined;
+  /** How much of each connection limit the clients of each listener use. Undefined for a legacy broker. */
+  readonly connectionLimits?: readonly ConnectionUsage[] | undefined;
   /** The certificates that the listeners currently use, and the authorities that they trust. Undefined for a legacy broker. */
   readonly certificates?: readonly CertificateReport[] | undefined;
   /**
@@ -101,7 +104,12 @@ export interface CertificateReport {
   /** Milliseconds until the certificate expires, by the broker's clock. Negative if it has expired. */
   readonly leftMs: number;
   readonly isAuthority: boolean;
-  /** If the certificate's files were replaced and could not be loaded, the reason. */
+  /**
+   * Who depends on the certificate. `listener`: it is the broker's own, or an authority in its chain. `clients`: it is a trusted authority
+   * that may have issued client certificates. `nobody`: it is neither. Undefined if the broker's release does not report this.
+   */
+  readonly neededBy?: string | undefined;
+  /** If the certificate's files were replaced and are not in use, the reason. */
   readonly problem: string | undefined;
 }
 

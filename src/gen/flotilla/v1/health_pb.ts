@@ -20,7 +20,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file flotilla/v1/health.proto.
  */
 export const file_flotilla_v1_health: GenFile = /*@__PURE__*/
-  fileDesc("ChhmbG90aWxsYS92MS9oZWFsdGgucHJvdG8SC2Zsb3RpbGxhLnYxIikKDUhlYWx0aFJlcXVlc3QSGAoQaW5jbHVkZV9yZXBsaWNhcxgBIAEoCCLZBwoOSGVhbHRoUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEg8KB3JlbGVhc2UYAyABKAkSGQoRbWluX2ZlYXR1cmVfbGV2ZWwYBCABKA0SGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBSABKA0SFQoNZmVhdHVyZV9sZXZlbBgGIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgHIAEoAxIVCg1jb250cm9sbGVyX2lkGAggASgNEhMKC2NvbnRyb2xsZXJzGAkgAygNEi4KB2Jyb2tlcnMYCiADKAsyHS5mbG90aWxsYS52MS5SZWdpc3RlcmVkQnJva2VyEhEKCW5vdF9yZWFkeRgLIAMoCRIlCgRkaXNrGAwgASgLMhcuZmxvdGlsbGEudjEuRGlza0hlYWx0aBIpCgVzY3J1YhgNIAEoCzIaLmZsb3RpbGxhLnYxLlNjcnViUHJvZ3Jlc3MSKgoGdG9waWNzGA4gAygLMhouZmxvdGlsbGEudjEuVG9waWNSZXBsaWNhcxItCgh0cm91YmxlcxgPIAMoCzIbLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlEhUKDXRyb3VibGVfY291bnQYECABKA0SIQoFZXJyb3IYESABKAsyEi5mbG90aWxsYS52MS5FcnJvchIbChNxdW9ydW1fcmVjb3ZlcmVkX29uGBIgASgNEiUKBWxvYWRzGBMgAygLMhYuZmxvdGlsbGEudjEuVG9waWNMb2FkEhAKCGNsb2NrX21zGBQgASgDEhkKEWV4cG9zZWRfbGlzdGVuZXJzGBUgAygJEjQKDGNlcnRpZmljYXRlcxgWIAMoCzIeLmZsb3RpbGxhLnYxLkNlcnRpZmljYXRlSGVhbHRoEjMKD2hlbGRfcGFydGl0aW9ucxgXIAMoCzIaLmZsb3RpbGxhLnYxLkhlbGRQYXJ0aXRpb24SOAoRdW5saXN0ZWRfdHJvdWJsZXMYGCADKAsyHS5mbG90aWxsYS52MS5Vbmxpc3RlZFRyb3VibGVzEhIKCmxpbWl0ZWRfYnkYGSABKAkSIAoFZmxhd3MYHiADKAsyES5mbG90aWxsYS52MS5GbGF3EicKBXN0b3JlGB8gASgLMhguZmxvdGlsbGEudjEuU3RvcmVSZXBvcnQSLwoNbGlua19wcm9ibGVtcxggIAMoCzIYLmZsb3RpbGxhLnYxLkxpbmtQcm9ibGVtEi0KCGJhbGFuY2VyGDIgASgLMhsuZmxvdGlsbGEudjEuQmFsYW5jZXJSZXBvcnQibQoLTGlua1Byb2JsZW0SDAoEa2luZBgBIAEoCRINCgVjb3VudBgCIAEoDRINCgVuYW1lZBgDIAMoCRINCgVsaW5rcxgEIAMoCRITCgtsYWdfcmVjb3JkcxgFIAEoARIOCgZsYWdfbXMYBiABKAEiUAoQVW5saXN0ZWRUcm91YmxlcxItCgRraW5kGAEgASgOMh8uZmxvdGlsbGEudjEuUmVwbGljYVRyb3VibGVLaW5kEg0KBWNvdW50GAIgASgNIiQKBEZsYXcSDAoEa2luZBgBIAEoCRIOCgZkZXRhaWwYAiABKAkiWwoNSGVsZFBhcnRpdGlvbhINCgVncm91cBgBIAEoCRITCgtwcm9kdWNlcl9pZBgCIAEoAxIOCgZhZ2VfbXMYAyABKAMSFgoOcmVjb3Jkc19iZWhpbmQYBCABKAMicwoRQ2VydGlmaWNhdGVIZWFsdGgSEAoIbGlzdGVuZXIYASABKAkSDwoHc3ViamVjdBgCIAEoCRIUCgxub3RfYWZ0ZXJfbXMYAyABKAMSFAoMaXNfYXV0aG9yaXR5GAQgASgIEg8KB3Byb2JsZW0YBSABKAkiQwoQUmVnaXN0ZXJlZEJyb2tlchIRCglicm9rZXJfaWQYASABKA0SDQoFYWxpdmUYAiABKAgSDQoFc3RhdGUYAyABKAkicwoKRGlza0hlYWx0aBISCgpmcmVlX2J5dGVzGAEgASgDEhMKC3RvdGFsX2J5dGVzGAIgASgDEhcKD3dhdGVybWFya19ieXRlcxgDIAEoAxIjCgRyb29tGAQgASgOMhUuZmxvdGlsbGEudjEuRGlza1Jvb20iSQoNU2NydWJQcm9ncmVzcxIPCgdydW5uaW5nGAEgASgIEhAKCHNlZ21lbnRzGAIgASgNEhUKDXNlZ21lbnRzX2RvbmUYAyABKA0ikAEKDVRvcGljUmVwbGljYXMSEAoIdG9waWNfaWQYASABKAwSEgoKcGFydGl0aW9ucxgCIAMoDRIPCgdsZWFkZXJzGAMgAygNEisKB2xhZ2dpbmcYBCADKAsyGi5mbG90aWxsYS52MS5MYWdnaW5nVm90ZXJzEhsKE21pbl9pbnN5bmNfcmVwbGljYXMYBSABKA0ibAoNTGFnZ2luZ1ZvdGVycxIRCglwYXJ0aXRpb24YASABKA0SDwoHYnJva2VycxgCIAMoDRIXCg9yZWZ1c2VzX3JlY29yZHMYAyABKAgSHgoWdW5yZWFjaGFibGVfbWluX2luc3luYxgEIAEoDSJeCg5SZXBsaWNhVHJvdWJsZRINCgVncm91cBgBIAEoCRItCgRraW5kGAIgASgOMh8uZmxvdGlsbGEudjEuUmVwbGljYVRyb3VibGVLaW5kEg4KBmRldGFpbBgDIAEoCSphCghEaXNrUm9vbRIZChVESVNLX1JPT01fVU5TUEVDSUZJRUQQABITCg9ESVNLX1JPT01fQU1QTEUQARIRCg1ESVNLX1JPT01fTE9XEAISEgoORElTS19ST09NX05PTkUQAyrsAQoSUmVwbGljYVRyb3VibGVLaW5kEiQKIFJFUExJQ0FfVFJPVUJMRV9LSU5EX1VOU1BFQ0lGSUVEEAASIAocUkVQTElDQV9UUk9VQkxFX0tJTkRfT1BFTklORxABEh8KG1JFUExJQ0FfVFJPVUJMRV9LSU5EX0ZBSUxFRBACEiQKIFJFUExJQ0FfVFJPVUJMRV9LSU5EX1FVQVJBTlRJTkVEEAMSIAocUkVQTElDQV9UUk9VQkxFX0tJTkRfREFNQUdFRBAEEiUKIVJFUExJQ0FfVFJPVUJMRV9LSU5EX09OX1BST0JBVElPThAFYgZwcm90bzM", [file_flotilla_v1_balancer, file_flotilla_v1_common, file_flotilla_v1_load, file_flotilla_v1_tiers]);
+  fileDesc("ChhmbG90aWxsYS92MS9oZWFsdGgucHJvdG8SC2Zsb3RpbGxhLnYxIikKDUhlYWx0aFJlcXVlc3QSGAoQaW5jbHVkZV9yZXBsaWNhcxgBIAEoCCKSCAoOSGVhbHRoUmVzcG9uc2USEQoJYnJva2VyX2lkGAEgASgNEhMKC2luY2FybmF0aW9uGAIgASgDEg8KB3JlbGVhc2UYAyABKAkSGQoRbWluX2ZlYXR1cmVfbGV2ZWwYBCABKA0SGQoRbWF4X2ZlYXR1cmVfbGV2ZWwYBSABKA0SFQoNZmVhdHVyZV9sZXZlbBgGIAEoDRIWCg5tZXRhZGF0YV9pbmRleBgHIAEoAxIVCg1jb250cm9sbGVyX2lkGAggASgNEhMKC2NvbnRyb2xsZXJzGAkgAygNEi4KB2Jyb2tlcnMYCiADKAsyHS5mbG90aWxsYS52MS5SZWdpc3RlcmVkQnJva2VyEhEKCW5vdF9yZWFkeRgLIAMoCRIlCgRkaXNrGAwgASgLMhcuZmxvdGlsbGEudjEuRGlza0hlYWx0aBIpCgVzY3J1YhgNIAEoCzIaLmZsb3RpbGxhLnYxLlNjcnViUHJvZ3Jlc3MSKgoGdG9waWNzGA4gAygLMhouZmxvdGlsbGEudjEuVG9waWNSZXBsaWNhcxItCgh0cm91YmxlcxgPIAMoCzIbLmZsb3RpbGxhLnYxLlJlcGxpY2FUcm91YmxlEhUKDXRyb3VibGVfY291bnQYECABKA0SIQoFZXJyb3IYESABKAsyEi5mbG90aWxsYS52MS5FcnJvchIbChNxdW9ydW1fcmVjb3ZlcmVkX29uGBIgASgNEiUKBWxvYWRzGBMgAygLMhYuZmxvdGlsbGEudjEuVG9waWNMb2FkEhAKCGNsb2NrX21zGBQgASgDEhkKEWV4cG9zZWRfbGlzdGVuZXJzGBUgAygJEjQKDGNlcnRpZmljYXRlcxgWIAMoCzIeLmZsb3RpbGxhLnYxLkNlcnRpZmljYXRlSGVhbHRoEjMKD2hlbGRfcGFydGl0aW9ucxgXIAMoCzIaLmZsb3RpbGxhLnYxLkhlbGRQYXJ0aXRpb24SOAoRdW5saXN0ZWRfdHJvdWJsZXMYGCADKAsyHS5mbG90aWxsYS52MS5Vbmxpc3RlZFRyb3VibGVzEhIKCmxpbWl0ZWRfYnkYGSABKAkSIAoFZmxhd3MYHiADKAsyES5mbG90aWxsYS52MS5GbGF3EicKBXN0b3JlGB8gASgLMhguZmxvdGlsbGEudjEuU3RvcmVSZXBvcnQSLwoNbGlua19wcm9ibGVtcxggIAMoCzIYLmZsb3RpbGxhLnYxLkxpbmtQcm9ibGVtEjcKEWNvbm5lY3Rpb25fbGltaXRzGCggAygLMhwuZmxvdGlsbGEudjEuQ29ubmVjdGlvblVzYWdlEi0KCGJhbGFuY2VyGDIgASgLMhsuZmxvdGlsbGEudjEuQmFsYW5jZXJSZXBvcnQifQoPQ29ubmVjdGlvblVzYWdlEhAKCGxpc3RlbmVyGAEgASgJEg0KBWxpbWl0GAIgASgJEgwKBG9wZW4YAyABKA0SCwoDbWF4GAQgASgNEi4KB2hvbGRlcnMYBSADKAsyHS5mbG90aWxsYS52MS5Db25uZWN0aW9uSG9sZGVyIl0KEENvbm5lY3Rpb25Ib2xkZXISDwoHYWRkcmVzcxgBIAEoCRIQCghwcm90b2NvbBgCIAEoCRIRCgljbGllbnRfaWQYAyABKAkSEwoLY29ubmVjdGlvbnMYBCABKA0ibQoLTGlua1Byb2JsZW0SDAoEa2luZBgBIAEoCRINCgVjb3VudBgCIAEoDRINCgVuYW1lZBgDIAMoCRINCgVsaW5rcxgEIAMoCRITCgtsYWdfcmVjb3JkcxgFIAEoARIOCgZsYWdfbXMYBiABKAEiUAoQVW5saXN0ZWRUcm91YmxlcxItCgRraW5kGAEgASgOMh8uZmxvdGlsbGEudjEuUmVwbGljYVRyb3VibGVLaW5kEg0KBWNvdW50GAIgASgNIiQKBEZsYXcSDAoEa2luZBgBIAEoCRIOCgZkZXRhaWwYAiABKAkiWwoNSGVsZFBhcnRpdGlvbhINCgVncm91cBgBIAEoCRITCgtwcm9kdWNlcl9pZBgCIAEoAxIOCgZhZ2VfbXMYAyABKAMSFgoOcmVjb3Jkc19iZWhpbmQYBCABKAMihgEKEUNlcnRpZmljYXRlSGVhbHRoEhAKCGxpc3RlbmVyGAEgASgJEg8KB3N1YmplY3QYAiABKAkSFAoMbm90X2FmdGVyX21zGAMgASgDEhQKDGlzX2F1dGhvcml0eRgEIAEoCBIPCgdwcm9ibGVtGAUgASgJEhEKCW5lZWRlZF9ieRgGIAEoCSJDChBSZWdpc3RlcmVkQnJva2VyEhEKCWJyb2tlcl9pZBgBIAEoDRINCgVhbGl2ZRgCIAEoCBINCgVzdGF0ZRgDIAEoCSJzCgpEaXNrSGVhbHRoEhIKCmZyZWVfYnl0ZXMYASABKAMSEwoLdG90YWxfYnl0ZXMYAiABKAMSFwoPd2F0ZXJtYXJrX2J5dGVzGAMgASgDEiMKBHJvb20YBCABKA4yFS5mbG90aWxsYS52MS5EaXNrUm9vbSJJCg1TY3J1YlByb2dyZXNzEg8KB3J1bm5pbmcYASABKAgSEAoIc2VnbWVudHMYAiABKA0SFQoNc2VnbWVudHNfZG9uZRgDIAEoDSKQAQoNVG9waWNSZXBsaWNhcxIQCgh0b3BpY19pZBgBIAEoDBISCgpwYXJ0aXRpb25zGAIgAygNEg8KB2xlYWRlcnMYAyADKA0SKwoHbGFnZ2luZxgEIAMoCzIaLmZsb3RpbGxhLnYxLkxhZ2dpbmdWb3RlcnMSGwoTbWluX2luc3luY19yZXBsaWNhcxgFIAEoDSJsCg1MYWdnaW5nVm90ZXJzEhEKCXBhcnRpdGlvbhgBIAEoDRIPCgdicm9rZXJzGAIgAygNEhcKD3JlZnVzZXNfcmVjb3JkcxgDIAEoCBIeChZ1bnJlYWNoYWJsZV9taW5faW5zeW5jGAQgASgNIl4KDlJlcGxpY2FUcm91YmxlEg0KBWdyb3VwGAEgASgJEi0KBGtpbmQYAiABKA4yHy5mbG90aWxsYS52MS5SZXBsaWNhVHJvdWJsZUtpbmQSDgoGZGV0YWlsGAMgASgJKmEKCERpc2tSb29tEhkKFURJU0tfUk9PTV9VTlNQRUNJRklFRBAAEhMKD0RJU0tfUk9PTV9BTVBMRRABEhEKDURJU0tfUk9PTV9MT1cQAhISCg5ESVNLX1JPT01fTk9ORRADKuwBChJSZXBsaWNhVHJvdWJsZUtpbmQSJAogUkVQTElDQV9UUk9VQkxFX0tJTkRfVU5TUEVDSUZJRUQQABIgChxSRVBMSUNBX1RST1VCTEVfS0lORF9PUEVOSU5HEAESHwobUkVQTElDQV9UUk9VQkxFX0tJTkRfRkFJTEVEEAISJAogUkVQTElDQV9UUk9VQkxFX0tJTkRfUVVBUkFOVElORUQQAxIgChxSRVBMSUNBX1RST1VCTEVfS0lORF9EQU1BR0VEEAQSJQohUkVQTElDQV9UUk9VQkxFX0tJTkRfT05fUFJPQkFUSU9OEAViBnByb3RvMw", [file_flotilla_v1_balancer, file_flotilla_v1_common, file_flotilla_v1_load, file_flotilla_v1_tiers]);
 
 /**
  * @generated from message flotilla.v1.HealthRequest
@@ -231,6 +231,13 @@ export type HealthResponse = Message<"flotilla.v1.HealthResponse"> & {
   linkProblems: LinkProblem[];
 
   /**
+   * How much of each connection limit the clients of each listener use.
+   *
+   * @generated from field: repeated flotilla.v1.ConnectionUsage connection_limits = 40;
+   */
+  connectionLimits: ConnectionUsage[];
+
+  /**
    * Set only by the active controller.
    *
    * @generated from field: flotilla.v1.BalancerReport balancer = 50;
@@ -244,6 +251,79 @@ export type HealthResponse = Message<"flotilla.v1.HealthResponse"> & {
  */
 export const HealthResponseSchema: GenMessage<HealthResponse> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_health, 1);
+
+/**
+ * It has the fields of the type with this name in src/base/connection-usage.ts.
+ *
+ * @generated from message flotilla.v1.ConnectionUsage
+ */
+export type ConnectionUsage = Message<"flotilla.v1.ConnectionUsage"> & {
+  /**
+   * @generated from field: string listener = 1;
+   */
+  listener: string;
+
+  /**
+   * @generated from field: string limit = 2;
+   */
+  limit: string;
+
+  /**
+   * @generated from field: uint32 open = 3;
+   */
+  open: number;
+
+  /**
+   * @generated from field: uint32 max = 4;
+   */
+  max: number;
+
+  /**
+   * @generated from field: repeated flotilla.v1.ConnectionHolder holders = 5;
+   */
+  holders: ConnectionHolder[];
+};
+
+/**
+ * Describes the message flotilla.v1.ConnectionUsage.
+ * Use `create(ConnectionUsageSchema)` to create a new message.
+ */
+export const ConnectionUsageSchema: GenMessage<ConnectionUsage> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_health, 2);
+
+/**
+ * It has the fields of the type with this name in src/base/connection-usage.ts.
+ *
+ * @generated from message flotilla.v1.ConnectionHolder
+ */
+export type ConnectionHolder = Message<"flotilla.v1.ConnectionHolder"> & {
+  /**
+   * @generated from field: string address = 1;
+   */
+  address: string;
+
+  /**
+   * @generated from field: string protocol = 2;
+   */
+  protocol: string;
+
+  /**
+   * @generated from field: string client_id = 3;
+   */
+  clientId: string;
+
+  /**
+   * @generated from field: uint32 connections = 4;
+   */
+  connections: number;
+};
+
+/**
+ * Describes the message flotilla.v1.ConnectionHolder.
+ * Use `create(ConnectionHolderSchema)` to create a new message.
+ */
+export const ConnectionHolderSchema: GenMessage<ConnectionHolder> = /*@__PURE__*/
+  messageDesc(file_flotilla_v1_health, 3);
 
 /**
  * It has the fields of the type with this name in src/contracts/link-health.ts.
@@ -287,7 +367,7 @@ export type LinkProblem = Message<"flotilla.v1.LinkProblem"> & {
  * Use `create(LinkProblemSchema)` to create a new message.
  */
 export const LinkProblemSchema: GenMessage<LinkProblem> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 2);
+  messageDesc(file_flotilla_v1_health, 4);
 
 /**
  * @generated from message flotilla.v1.UnlistedTroubles
@@ -309,7 +389,7 @@ export type UnlistedTroubles = Message<"flotilla.v1.UnlistedTroubles"> & {
  * Use `create(UnlistedTroublesSchema)` to create a new message.
  */
 export const UnlistedTroublesSchema: GenMessage<UnlistedTroubles> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 3);
+  messageDesc(file_flotilla_v1_health, 5);
 
 /**
  * @generated from message flotilla.v1.Flaw
@@ -334,7 +414,7 @@ export type Flaw = Message<"flotilla.v1.Flaw"> & {
  * Use `create(FlawSchema)` to create a new message.
  */
 export const FlawSchema: GenMessage<Flaw> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 4);
+  messageDesc(file_flotilla_v1_health, 6);
 
 /**
  * @generated from message flotilla.v1.HeldPartition
@@ -372,7 +452,7 @@ export type HeldPartition = Message<"flotilla.v1.HeldPartition"> & {
  * Use `create(HeldPartitionSchema)` to create a new message.
  */
 export const HeldPartitionSchema: GenMessage<HeldPartition> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 5);
+  messageDesc(file_flotilla_v1_health, 7);
 
 /**
  * @generated from message flotilla.v1.CertificateHealth
@@ -408,6 +488,14 @@ export type CertificateHealth = Message<"flotilla.v1.CertificateHealth"> & {
    * @generated from field: string problem = 5;
    */
   problem: string;
+
+  /**
+   * Who depends on the certificate. `listener`: it is the listener's own, or an authority in its chain. `clients`: it is a trusted authority
+   * that may have issued client certificates. `nobody`: it is neither. Empty: the broker's release does not report this.
+   *
+   * @generated from field: string needed_by = 6;
+   */
+  neededBy: string;
 };
 
 /**
@@ -415,7 +503,7 @@ export type CertificateHealth = Message<"flotilla.v1.CertificateHealth"> & {
  * Use `create(CertificateHealthSchema)` to create a new message.
  */
 export const CertificateHealthSchema: GenMessage<CertificateHealth> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 6);
+  messageDesc(file_flotilla_v1_health, 8);
 
 /**
  * @generated from message flotilla.v1.RegisteredBroker
@@ -446,7 +534,7 @@ export type RegisteredBroker = Message<"flotilla.v1.RegisteredBroker"> & {
  * Use `create(RegisteredBrokerSchema)` to create a new message.
  */
 export const RegisteredBrokerSchema: GenMessage<RegisteredBroker> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 7);
+  messageDesc(file_flotilla_v1_health, 9);
 
 /**
  * @generated from message flotilla.v1.DiskHealth
@@ -480,7 +568,7 @@ export type DiskHealth = Message<"flotilla.v1.DiskHealth"> & {
  * Use `create(DiskHealthSchema)` to create a new message.
  */
 export const DiskHealthSchema: GenMessage<DiskHealth> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 8);
+  messageDesc(file_flotilla_v1_health, 10);
 
 /**
  * @generated from message flotilla.v1.ScrubProgress
@@ -507,7 +595,7 @@ export type ScrubProgress = Message<"flotilla.v1.ScrubProgress"> & {
  * Use `create(ScrubProgressSchema)` to create a new message.
  */
 export const ScrubProgressSchema: GenMessage<ScrubProgress> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 9);
+  messageDesc(file_flotilla_v1_health, 11);
 
 /**
  * @generated from message flotilla.v1.TopicReplicas
@@ -552,7 +640,7 @@ export type TopicReplicas = Message<"flotilla.v1.TopicReplicas"> & {
  * Use `create(TopicReplicasSchema)` to create a new message.
  */
 export const TopicReplicasSchema: GenMessage<TopicReplicas> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 10);
+  messageDesc(file_flotilla_v1_health, 12);
 
 /**
  * @generated from message flotilla.v1.LaggingVoters
@@ -588,7 +676,7 @@ export type LaggingVoters = Message<"flotilla.v1.LaggingVoters"> & {
  * Use `create(LaggingVotersSchema)` to create a new message.
  */
 export const LaggingVotersSchema: GenMessage<LaggingVoters> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 11);
+  messageDesc(file_flotilla_v1_health, 13);
 
 /**
  * @generated from message flotilla.v1.ReplicaTrouble
@@ -617,7 +705,7 @@ export type ReplicaTrouble = Message<"flotilla.v1.ReplicaTrouble"> & {
  * Use `create(ReplicaTroubleSchema)` to create a new message.
  */
 export const ReplicaTroubleSchema: GenMessage<ReplicaTrouble> = /*@__PURE__*/
-  messageDesc(file_flotilla_v1_health, 12);
+  messageDesc(file_flotilla_v1_health, 14);
 
 /**
  * @generated from enum flotilla.v1.DiskRoom
