@@ -4,6 +4,7 @@
  */
 import { must } from '../base/assert.ts';
 import type { BalancerReport } from '../base/balancer-status.ts';
+import { runInSlices, type Sliced } from '../base/effort.ts';
 import { type Environment, type Logger, randomBelow, type StateStore, type Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type BrokerId, type ClusterId, randomUuid, type TopicId } from '../base/ids.ts';
@@ -25,7 +26,6 @@ import { rackMoves } from './leader-racks.ts';
 import { LeaderBalancer, settledBrokers, type TransferLeadership } from './leader-return.ts';
 import { LeaderSpread, preferenceRecords } from './leader-spread.ts';
 import { operationRecords } from './operations.ts';
-import { runInSlices, type Sliced } from './planner/effort.ts';
 import type { PlannedMove } from './planner/types.ts';
 import { checkPartitions, checkTopicName, collidingTopic } from './policy.ts';
 import { lostControllerRecords, type MetadataReplica, QuorumMembers } from './quorum-members.ts';

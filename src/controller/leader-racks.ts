@@ -2,12 +2,13 @@
  * Topics that prefer their leaders in named racks (base/leader-racks.ts). The controller keeps a replica of the best rack first in each
  * partition, whether or not its broker is up, so that an outage changes no assignment. leader-return.ts then moves the leaderships.
  */
+
+import type { Sliced } from '../base/effort.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { quoted } from '../base/format-value.ts';
 import type { BrokerId } from '../base/ids.ts';
 import { LEADER_RACKS, leaderRacksOf, type RankedPartition, rackRank } from '../base/leader-racks.ts';
 import { acceptsReplicas, type MetadataImage, type PartitionImage, type TopicImage } from '../metadata/image.ts';
-import type { Sliced } from './planner/effort.ts';
 import { planLeaders } from './planner/plans.ts';
 import type { PlannedMove } from './planner/types.ts';
 import { isLost } from './reassignment.ts';

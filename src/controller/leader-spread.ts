@@ -11,12 +11,13 @@
  * A partition's load is attributed to its preferred leader, whichever broker currently leads it. So brokers that are temporarily offline or
  * draining cause no changes.
  */
+
+import { Effort, type Sliced } from '../base/effort.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
 import { leaderRacksOf } from '../base/leader-racks.ts';
 import { MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
-import { Effort, type Sliced } from './planner/effort.ts';
 import { LOAD_GAP_TO_BEGIN } from './planner/even-leaders.ts';
 import { planLeaders } from './planner/plans.ts';
 import type { PlannedMove, PlannerPartition } from './planner/types.ts';
@@ -36,7 +37,7 @@ export const COUNT_SLACK = 3;
 const COUNT_BEGIN = 0.2;
 /** Load differences below this many bytes per second are negligible. */
 export const MIN_LOAD = 5e6;
-/** The effort of looking up one partition's load (planner/effort.ts). */
+/** The effort of looking up one partition's load (base/effort.ts). */
 const PARTITION_EFFORT = 30;
 
 interface Partition extends PlannerPartition {

@@ -6,6 +6,7 @@
 
 import { must } from '../base/assert.ts';
 import { byteSize } from '../base/byte-size.ts';
+import { runToEnd } from '../base/effort.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { byMachine, domainsOf, mayHold, sharedDomainCount } from '../base/failure-domains.ts';
 import { many } from '../base/format-value.ts';
@@ -23,7 +24,6 @@ import {
 import type { MetadataRecord, ReplicaReference, SetTargetsRecord } from '../metadata/records.ts';
 import { measureBrokers } from './balancer/capacity.ts';
 import type { UsageReports } from './balancer/usage-reports.ts';
-import { runToEnd } from './planner/effort.ts';
 import { addReplicas, type GrowingPartition, type PlacementBroker } from './planner/new-replicas.ts';
 import { checkReplicas, MAX_REPLICAS_KEY, ONE_A_MACHINE } from './policy.ts';
 import { checkFree, heldOn, isLost } from './reassignment.ts';

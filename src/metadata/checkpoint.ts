@@ -38,6 +38,7 @@
  */
 
 import { must } from '../base/assert.ts';
+import { Effort, runToEnd, type Sliced } from '../base/effort.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import { ByteReader, ByteWriter, MalformedRecordError } from '../rsm/codec.ts';
 import { noMetricsSubscriptions, readMetricsSubscriptions, writeMetricsSubscriptions } from './client-metrics.ts';
@@ -107,6 +108,9 @@ const TIERS_FORMAT = 10;
 const MIGRATION_FORMAT = 11;
 const BALANCER_FORMAT = 12;
 
+/** The effort of one pass over a partition (base/effort.ts). */
+const PARTITION_EFFORT = 10;
+
 function formatOf(featureLevel: number): number {
   // Brokers of an earlier release cannot read later formats, and such brokers may exist until the feature level is raised.
   if (featureLevel < MOVING_REPLICAS_LEVEL) return FIRST_FORMAT;
@@ -123,6 +127,11 @@ function formatOf(featureLevel: number): number {
 }
 
 export function encodeImage(image: MetadataImage): Uint8Array {
+  return runToEnd(encodeImageInSlices(image));
+}
+
+export function* encodeImageInSlices(image: MetadataImage): Sliced<Uint8Array> {
+  const effort = new Effort();
   const format = formatOf(image.featureLevel);
   const w = new ByteWriter().u8(format).varint(image.index);
   w.u8(image.clusterId === undefined ? 0 : 1);
@@ -136,7 +145,9 @@ export function encodeImage(image: MetadataImage): Uint8Array {
     for (const directoryId of [...image.removedDirectories].sort()) w.uuid(directoryId);
   }
   w.varint(image.topics.size);
-  for (const topicId of [...image.topics.keys()].sort()) writeTopic(w, must(image.topics.get(topicId), 'topic', topicId), format);
+  for (const topicId of [...image.topics.keys()].sort()) {
+    yield* writeTopic(w, must(image.topics.get(topicId), 'topic', topicId), format, effort);
+  }
   if (format >= OPERATIONS_FORMAT) writeQuorum(w, image);
   if (format >= SECURITY_FORMAT) writeSecurity(w, image.security);
   if (format >= KAFKA_PARITY_FORMAT) writeSchemaIds(w, image.schemaIds);
@@ -249,10 +260,13 @@ function readBroker(r: ByteReader, format: number): BrokerRegistration {
   return machine === undefined ? broker : { ...broker, machine };
 }
 
-function writeTopic(w: ByteWriter, topic: TopicImage, format: number): void {
+function* writeTopic(w: ByteWriter, topic: TopicImage, format: number, effort: Effort): Sliced {
   w.uuid(topic.topicId).string(topic.name).strings(topic.configs);
   const disks = new DiskTable();
-  for (const partition of topic.partitions) for (const replica of namedReplicas(partition)) disks.add(replica);
+  for (const partition of topic.partitions) {
+    for (const replica of namedReplicas(partition)) disks.add(replica);
+    if (effort.spend(PARTITION_EFFORT)) yield;
+  }
   w.varint(disks.list.length);
   for (const { brokerId, directoryId } of disks.list) w.varint(brokerId).uuid(directoryId);
   w.varint(topic.partitions.length);
@@ -264,6 +278,7 @@ function writeTopic(w: ByteWriter, topic: TopicImage, format: number): void {
     writeReplicas(w, replicas, disks);
     if (format !== FIRST_FORMAT) writeMoves(w, partition, disks);
     if (format >= OPERATIONS_FORMAT) writeRecoveries(w, partition);
+    if (effort.spend(PARTITION_EFFORT)) yield;
   }
   if (format >= KAFKA_PARITY_FORMAT) writeLagging(w, topic.partitions);
   if (format < TIERS_FORMAT) return;

@@ -1,7 +1,7 @@
 /** The metadata log as a replicated state machine. */
 import type { StateMachine } from '../rsm/types.ts';
 import { applyRecords, emptyImage } from './apply.ts';
-import { decodeImage, encodeImage } from './checkpoint.ts';
+import { decodeImage, encodeImage, encodeImageInSlices } from './checkpoint.ts';
 import type { MetadataDelta, MetadataImage } from './image.ts';
 import { type MetadataRecord, metadataCodec } from './records.ts';
 
@@ -17,5 +17,6 @@ export const metadataMachine: StateMachine<MetadataImage, MetadataRecord, Metada
     return { state: delta.image, delta };
   },
   encodeState: encodeImage,
+  encodeStateInSlices: encodeImageInSlices,
   decodeState: decodeImage,
 };

@@ -9,7 +9,9 @@
  * The state is checkpointed lazily, together with its index, in one value of the StateStore (hazard B28). A restart loads the checkpoint
  * and reads the rest from the log.
  */
+
 import { assert, must } from '../base/assert.ts';
+import { runInSlices, runToEnd, type Sliced } from '../base/effort.ts';
 import type { StateStore, Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../base/errors.ts';
 import { decodeConfiguration } from '../raft/core/configuration.ts';
@@ -43,11 +45,11 @@ export class StateMachineRuntime<State, R, Delta> implements ReplicaOwner {
   /** The commit index as reported by the host. It is ahead of #appliedIndex while the log is being replayed. */
   #knownCommit = 0;
   #replaying = false;
+  readonly #closeRequested = new AbortController();
   #checkpointIndex: number;
   #checkpointing: Promise<void> | undefined;
   #checkpointTimer: Timer | undefined;
   #failure: Error | undefined;
-  #closed = false;
   #closing: Promise<void> | undefined;
 
   /** Loads the newest checkpoint. The caller must `attach` the replica next. */
@@ -217,8 +219,12 @@ export class StateMachineRuntime<State, R, Delta> implements ReplicaOwner {
     return this.#closing;
   }
 
+  get #closed(): boolean {
+    return this.#closeRequested.signal.aborted;
+  }
+
   async #close(): Promise<void> {
-    this.#closed = true;
+    this.#closeRequested.abort();
     this.#checkpointTimer?.cancel();
     this.#dropPending('closed');
     await this.#checkpointing;
@@ -381,12 +387,19 @@ export class StateMachineRuntime<State, R, Delta> implements ReplicaOwner {
   async #writeCheckpoint(): Promise<void> {
     const { name, machine, store, checksum } = this.#options;
     const index = this.#appliedIndex;
-    const value = encodeCheckpoint(index, machine.encodeState(this.#state));
+    const encoding = machine.encodeStateInSlices?.(this.#state);
+    const value = encodeCheckpoint(index, encoding === undefined ? machine.encodeState(this.#state) : await this.#finish(encoding));
     await store?.write([
       { key: storeKey(name), value },
       { key: checksumKey(name), value: checksumOf(value, checksum) },
     ]);
     this.#checkpointIndex = index;
+  }
+
+  /** Entries may be applied between the slices, because a state is immutable. Once the runtime closes, the rest runs without pauses. */
+  async #finish(encoding: Sliced<Uint8Array>): Promise<Uint8Array> {
+    const finished = await runInSlices(encoding, this.#options.environment, this.#closeRequested.signal);
+    return finished?.result ?? runToEnd(encoding);
   }
 }
 

@@ -1,4 +1,5 @@
 /** The interfaces of the runtime for replicated state machines: the state machine itself, and the runtime's dependencies. */
+import type { Sliced } from '../base/effort.ts';
 import type { Environment, Logger, StateStore } from '../base/environment.ts';
 import type { ErrorCode } from '../base/errors.ts';
 import type { Entry } from '../raft/core/entry.ts';
@@ -19,6 +20,8 @@ export interface StateMachine<State, R, Delta> {
   apply(state: State, index: number, records: readonly R[]): Applied<State, Delta>;
   /** Must be deterministic: equal states encode to equal bytes. */
   encodeState(state: State): Uint8Array;
+  /** Gives the same bytes as `encodeState`. With it, the periodic checkpoint of a large state does not block the event loop. */
+  readonly encodeStateInSlices?: (state: State) => Sliced<Uint8Array>;
   decodeState(bytes: Uint8Array): State;
 }
 

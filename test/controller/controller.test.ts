@@ -6,10 +6,12 @@ import { MAX_PARTITIONS } from '../../src/controller/policy.ts';
 import { wantedReplicas } from '../../src/controller/reassignment.ts';
 import { BUSY_TIMEOUTS } from '../../src/controller/sessions.ts';
 import type { CreateTopic } from '../../src/controller/types.ts';
-import { encodeImage } from '../../src/metadata/checkpoint.ts';
+import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
 import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
 import type { BrokerState } from '../../src/metadata/image.ts';
 import { ADOPTED_CLUSTERS } from '../../src/metadata/restores.ts';
+import { decodeCheckpoint } from '../../src/rsm/checkpoint.ts';
+import { CHECKPOINT_IDLE_MS } from '../../src/rsm/runtime.ts';
 import { FakeGroup, ManualEnvironment, neverAborted, outcome, settled } from '../rsm/fakes.ts';
 import { cluster, clusterId, directory, Node } from './nodes.ts';
 
@@ -530,4 +532,24 @@ describe('brokers that leave', () => {
     await one.alive(2000, 1, 2, 3);
     expect(one.metadata.image.index).toBeGreaterThan(index + 1);
   });
+});
+
+test('the checkpoint of a large image is written in slices, and holds the state at which it began', async () => {
+  const node = await cluster(3);
+  await node.alive(500, 1, 2, 3);
+  await node.create('large', { partitions: 20_000, replicas: 3 });
+  const expected = encodeImage(node.metadata.image);
+  const { environment, store } = node;
+  const paused = [];
+  environment.nextTurn = (task) => void paused.push(task);
+  await node.alive(CHECKPOINT_IDLE_MS, 1, 2, 3);
+  expect(store.writes).toBe(0);
+  await node.create('later');
+  while (store.writes === 0) {
+    paused.shift()();
+    await settled();
+  }
+  const stored = decodeCheckpoint(store.map.get('rsm/metadata/checkpoint'));
+  expect(Buffer.compare(stored.state, expected)).toBe(0);
+  expect(stored.index).toBe(decodeImage(stored.state).index);
 });

@@ -2,13 +2,13 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { runToEnd } from '../../src/base/effort.ts';
 import { silentLogger } from '../../src/base/environment.ts';
 import type { BrokerId } from '../../src/base/ids.ts';
 import { betterLeader, electedLeader, LEADER_RACKS, rackRank } from '../../src/base/leader-racks.ts';
 import { checkValuesLevel } from '../../src/broker/config/parity-values.ts';
 import { LeaderBalancer } from '../../src/controller/leader-return.ts';
 import { LeaderSpread } from '../../src/controller/leader-spread.ts';
-import { runToEnd } from '../../src/controller/planner/effort.ts';
 import { addReplicas, placeReplicas } from '../../src/controller/planner/new-replicas.ts';
 import { planBalance } from '../../src/controller/planner/plans.ts';
 import type { PlannerPartition } from '../../src/controller/planner/types.ts';

@@ -1,9 +1,9 @@
 /** Tests the choice of preferred leaders by measured load, over hours of virtual time. The metadata is real, and the load is synthetic. */
 
 import { describe, expect, test } from 'vitest';
+import { runToEnd } from '../../src/base/effort.ts';
 import type { BrokerId } from '../../src/base/ids.ts';
 import { LeaderSpread, MAX_MOVES_PER_CHECK, preferenceRecords, UNEVEN_CHECKS_REQUIRED } from '../../src/controller/leader-spread.ts';
-import { runToEnd } from '../../src/controller/planner/effort.ts';
 import { reassignRecords, reportRecords } from '../../src/controller/reassignment.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { Quorum, topicId } from './quorum.ts';

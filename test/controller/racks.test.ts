@@ -2,11 +2,11 @@
 
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { runToEnd } from '../../src/base/effort.ts';
 import type { BrokerId, ClusterId, TopicId } from '../../src/base/ids.ts';
 import { UsageReports } from '../../src/controller/balancer/usage-reports.ts';
 import { preferenceRecords } from '../../src/controller/leader-spread.ts';
 import { operationRecords } from '../../src/controller/operations.ts';
-import { runToEnd } from '../../src/controller/planner/effort.ts';
 import { planBalance, planLeaders } from '../../src/controller/planner/plans.ts';
 import { reassignRecords, wantedReplicas } from '../../src/controller/reassignment.ts';
 import { createTopicRecord } from '../../src/controller/topics.ts';

@@ -1,11 +1,11 @@
 /** Refuses a request whose replicas would not fit on the brokers that an operator has named. The planner checks its own choices itself. */
 
 import { byteSize } from '../../base/byte-size.ts';
+import { runToEnd } from '../../base/effort.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { MetadataRecord } from '../../metadata/records.ts';
-import { runToEnd } from '../planner/effort.ts';
 import { MAX_REPLICAS_KEY } from '../policy.ts';
 import { heldOn, wantedReplicas } from '../reassignment.ts';
 import { measureBrokers } from './capacity.ts';

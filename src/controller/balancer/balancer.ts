@@ -1,10 +1,10 @@
 /** Runs the balancer's reviews on the active controller, and commits their moves. */
 import type { BalancerMode, BalancerReport, BlockedMoves } from '../../base/balancer-status.ts';
+import { runInSlices } from '../../base/effort.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { acceptsReplicas, isRetiring, type MetadataImage } from '../../metadata/image.ts';
 import type { MetadataRecord } from '../../metadata/records.ts';
-import { runInSlices } from '../planner/effort.ts';
 import type { BrokerSessions } from '../sessions.ts';
 import { decisionRecords, removalRecords } from './move-records.ts';
 import { type Review, reviewCluster } from './review.ts';

@@ -1,8 +1,8 @@
 /** Works out how full each broker is, from the metadata and the brokers' reports. */
 import type { BrokerCapacity, DiskUsage } from '../../base/balancer-status.ts';
+import { Effort, type Sliced } from '../../base/effort.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import { Effort, type Sliced } from '../planner/effort.ts';
 import { isLost, wantedReplicas } from '../reassignment.ts';
 import type { LimitsOf } from '../topics.ts';
 import type { UsageReports } from './usage-reports.ts';

@@ -1,9 +1,9 @@
 /** One review of the cluster: surveys it, plans the next few moves, and describes the outcome. It has no side effects. */
 import type { BalancerMode, BalancerReport, BalancerState, BlockedMoves } from '../../base/balancer-status.ts';
+import type { Sliced } from '../../base/effort.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { BALANCER_LEVEL, MOVING_REPLICAS_LEVEL } from '../../metadata/feature-levels.ts';
 import { isRetiring, type MetadataImage } from '../../metadata/image.ts';
-import type { Sliced } from '../planner/effort.ts';
 import { Obstacles } from '../planner/obstacles.ts';
 import { type NextMovesOptions, planNextMoves } from '../planner/plans.ts';
 import type { Decisions } from './move-records.ts';

@@ -1,5 +1,6 @@
 /** Turns the metadata and the brokers' reports into the planner's input, and counts the moves in progress. */
 import type { BalancerMode, BrokerCapacity } from '../../base/balancer-status.ts';
+import { Effort, type Sliced } from '../../base/effort.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { isInternal } from '../../base/internal-topics.ts';
 import { leaderRacksOf } from '../../base/leader-racks.ts';
@@ -13,7 +14,6 @@ import {
   type ReplicaAssignment,
   type TopicImage,
 } from '../../metadata/image.ts';
-import { Effort, type Sliced } from '../planner/effort.ts';
 import type { Obstacles } from '../planner/obstacles.ts';
 import { REPAIR_FILL_LIMIT, roomOn } from '../planner/rules.ts';
 import type { PlannerBroker, PlannerPartition, Repair } from '../planner/types.ts';

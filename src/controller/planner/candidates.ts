@@ -1,6 +1,7 @@
 /** Finds the replicas that may move between two brokers to even them out, and picks one of them. */
+
+import type { Sliced } from '../../base/effort.ts';
 import { sharedDomainCount } from '../../base/failure-domains.ts';
-import type { Sliced } from './effort.ts';
 import { type BrokerState, coversLeaderRack, type Layout, othersOf, type PartitionState, peakBytesOf } from './layout.ts';
 import { BALANCE_FILL_LIMIT, fits, keepsSpread } from './rules.ts';
 

@@ -2,9 +2,10 @@
  * Goal 4, second part: evens out the brokers' numbers of replicas to within one, as far as racks, machines and disk usage allow. A replica
  * goes from a broker to one with at least two fewer. If no replica may move directly, a chain of moves leads through other brokers.
  */
+
+import type { Sliced } from '../../base/effort.ts';
 import { MovableReplicas, pickReplica } from './candidates.ts';
 import type { DiskShares } from './disk-shares.ts';
-import type { Sliced } from './effort.ts';
 import { USAGE_GAP_TO_END } from './even-disks.ts';
 import { type BrokerState, chainTo, type Layout, type Step } from './layout.ts';
 

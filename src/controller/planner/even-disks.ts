@@ -2,9 +2,10 @@
  * Goal 4, first part: evens out how full the disks are. Every move leaves both brokers between their former usages, so the brokers only
  * come closer to each other, and the moves come to an end.
  */
+
+import type { Sliced } from '../../base/effort.ts';
 import { MovableReplicas, pickReplica } from './candidates.ts';
 import type { DiskShares } from './disk-shares.ts';
-import type { Sliced } from './effort.ts';
 import { type BrokerState, type Layout, peakBytesOf, type Step } from './layout.ts';
 import { bestSwap } from './swaps.ts';
 
@@ -17,7 +18,7 @@ export const USAGE_GAP_TO_END = 0.05;
 
 /** A move may be this many times as large as the equalizing size. It then still halves the difference. */
 const MAX_OVERSHOOT = 1.5;
-/** Replicas move between two brokers only if together they close this share of the difference. Otherwise the counts would suffer in vain. */
+/** Replicas move between two brokers only if together they close this share of the difference. Less is not worth uneven counts. */
 const MIN_USEFUL_SHARE = 0.25;
 
 /** Moves replicas from fuller to emptier disks, while two differ by more than `maxGap`. Returns true if it has planned a move. */

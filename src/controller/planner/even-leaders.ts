@@ -2,8 +2,9 @@
  * Goal 4, last part: evens out the preferred leaderships, to within one by count and roughly by load. It only reorders replicas, so no data
  * moves. A topic's leader racks come before evenness.
  */
+
+import type { Sliced } from '../../base/effort.ts';
 import { bestRanked } from '../../base/leader-racks.ts';
-import type { Sliced } from './effort.ts';
 import { type BrokerState, chainTo, type Layout, leaderOf, leaderRankOf, loadOf, type PartitionState, type Step } from './layout.ts';
 import { bestSwap } from './swaps.ts';
 

@@ -10,7 +10,7 @@ import { byMachine, domainsOf, type Location, mayHold } from '../../base/failure
 import type { BrokerId } from '../../base/ids.ts';
 import { bestRanked, rackRank } from '../../base/leader-racks.ts';
 import { SharedDisks } from './layout.ts';
-import { compareDestinations, type Destination, FULL_DISK, fillOf, fitsRepair, occupy, roomOn } from './rules.ts';
+import { compareDestinations, compareRackDestinations, type Destination, FULL_DISK, fillOf, fitsRepair, occupy, roomOn } from './rules.ts';
 import type { BrokerLimits } from './types.ts';
 
 export interface PlacementBroker extends Location, BrokerLimits {
@@ -46,6 +46,9 @@ interface Candidate extends Destination {
   leaders: number;
 }
 
+/** The candidates in one rack. */
+type Rack = [Candidate, ...Candidate[]];
+
 /** The brokers of a rack or of a machine. */
 interface BrokerGroup {
   readonly brokers: Candidate[];
@@ -68,9 +71,10 @@ export function placeReplicas(
   assert(replicas >= 1 && replicas <= machines, 'replicas fit on the machines', { replicas, machines });
   const random = xorshift(seed);
   const candidates = candidatesOf(brokers);
+  const racks = byRack(candidates);
   const placed: Candidate[][] = [];
   while (placed.length < partitions) {
-    const chosen = chooseBrokers(candidates, { held: [], count: replicas, bytes: 0, leaderRacks }, random);
+    const chosen = chooseBrokers(racks, { held: [], count: replicas, bytes: 0, leaderRacks }, random);
     if (chosen === undefined) return undefined;
     placed.push(chosen);
   }
@@ -91,11 +95,11 @@ export function addReplicas(
   const random = xorshift(seed);
   const all = candidatesOf(brokers);
   const byId = new Map(all.map((candidate) => [candidate.brokerId, candidate]));
-  const eligible = all.filter((candidate) => isEligible(candidate.brokerId));
+  const racks = byRack(all.filter((candidate) => isEligible(candidate.brokerId)));
   const added: BrokerId[][] = [];
   for (const { brokers: present, bytes } of partitions) {
     const held = present.flatMap((brokerId) => byId.get(brokerId) ?? []);
-    const chosen = chooseBrokers(eligible, { held, count: replicas - present.length, bytes, leaderRacks }, random);
+    const chosen = chooseBrokers(racks, { held, count: replicas - present.length, bytes, leaderRacks }, random);
     if (chosen === undefined) return undefined;
     added.push(chosen.map((candidate) => candidate.brokerId));
   }
@@ -161,21 +165,31 @@ interface WantedReplicas {
  * Returns the brokers for a partition's new replicas, or undefined if they do not fit. An empty replica needs no space, so a topic can be
  * created on full disks. It goes to a disk that refuses records only if no other is left.
  */
-function chooseBrokers(candidates: readonly Candidate[], wanted: WantedReplicas, random: () => number): Candidate[] | undefined {
+function chooseBrokers(racks: readonly Rack[], wanted: WantedReplicas, random: () => number): Candidate[] | undefined {
   const { held, count, bytes, leaderRacks } = wanted;
   const others = [...held];
   const hasRoom = (to: Candidate) => (bytes === 0 ? to.replicaCount < to.maxReplicas : fitsRepair(to, bytes));
+  const isPossible = (to: Candidate) => hasRoom(to) && mayHold(to, others);
+  const compareRacks = ([a]: Rack, [b]: Rack): number =>
+    compareRackDestinations(a, b, others, leaderRacks) || meanLoadOf(a.inRack) - meanLoadOf(b.inRack);
+  const compareInRack = (a: Candidate, b: Candidate): number => meanLoadOf(a.onMachine) - meanLoadOf(b.onMachine) || a.load - b.load;
   const compare = (a: Candidate, b: Candidate): number =>
-    Number(roomOn(a.disk, 1) <= 0) - Number(roomOn(b.disk, 1) <= 0) ||
+    Number(refusesRecords(a)) - Number(refusesRecords(b)) ||
     compareDestinations(a, b, others, leaderRacks) ||
-    Number(fillOf(a.disk) > FULL_DISK) - Number(fillOf(b.disk) > FULL_DISK) ||
+    Number(isFilling(a)) - Number(isFilling(b)) ||
     meanLoadOf(a.inRack) - meanLoadOf(b.inRack) ||
-    meanLoadOf(a.onMachine) - meanLoadOf(b.onMachine) ||
-    a.load - b.load;
+    compareInRack(a, b);
+  const chooseNext = (): Candidate | undefined => {
+    // The best rack usually has a good broker. Then the brokers of the other racks need no look, which matters in a large cluster.
+    const bestRack = least(racks, compareRacks, random);
+    const good = bestRack.filter((to) => isPossible(to) && !isFilling(to) && !refusesRecords(to));
+    if (good.length > 0) return least(good, compareInRack, random);
+    const possible = racks.flat().filter(isPossible);
+    return possible.length === 0 ? undefined : least(possible, compare, random);
+  };
   while (others.length < held.length + count) {
-    const possible = candidates.filter((to) => hasRoom(to) && mayHold(to, others));
-    if (possible.length === 0) return undefined;
-    const chosen = least(possible, compare, random);
+    const chosen = racks.length === 0 ? undefined : chooseNext();
+    if (chosen === undefined) return undefined;
     occupy(chosen, bytes);
     chosen.load++;
     chosen.inRack.load++;
@@ -183,6 +197,18 @@ function chooseBrokers(candidates: readonly Candidate[], wanted: WantedReplicas,
     others.push(chosen);
   }
   return others.slice(held.length);
+}
+
+function refusesRecords({ disk }: Candidate): boolean {
+  return roomOn(disk, 1) <= 0;
+}
+
+function isFilling({ disk }: Candidate): boolean {
+  return fillOf(disk) > FULL_DISK;
+}
+
+function byRack(candidates: readonly Candidate[]): Rack[] {
+  return [...Map.groupBy(candidates, ({ rack }) => rack).values()] as Rack[];
 }
 
 function meanLoadOf({ load, brokers }: BrokerGroup): number {

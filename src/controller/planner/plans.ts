@@ -2,9 +2,9 @@
 
 import type { BlockedMoves } from '../../base/balancer-status.ts';
 import { describeBlockedMoves } from '../../base/blocked-moves.ts';
+import { runToEnd, type Sliced } from '../../base/effort.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { DiskShares } from './disk-shares.ts';
-import { runToEnd, type Sliced } from './effort.ts';
 import { areCountsUneven, evenCounts } from './even-counts.ts';
 import { evenDisks, swapReplicas, USAGE_GAP_TO_BEGIN, USAGE_GAP_TO_END } from './even-disks.ts';
 import { chooseLeaderOfMove, evenLeaders } from './even-leaders.ts';

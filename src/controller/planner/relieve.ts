@@ -2,7 +2,7 @@
  * Goal 3: moves replicas off disks that are fuller than {@link FULL_DISK}, until they are at {@link BALANCE_FILL_LIMIT}. No other disk is
  * filled above that limit, so relieving one disk never makes the next one full.
  */
-import type { Sliced } from './effort.ts';
+import type { Sliced } from '../../base/effort.ts';
 import { type BrokerState, coversLeaderRack, type Layout, othersOf, type PartitionState, type Step } from './layout.ts';
 import type { Obstacles } from './obstacles.ts';
 import { BALANCE_FILL_LIMIT, type DiskState, FULL_DISK, fillOf, fits, keepsSpread } from './rules.ts';

@@ -2,9 +2,10 @@
  * Goal 1: restores lost replicas, and moves replicas off brokers that leave. A lost replica goes to the best broker that has room, even if
  * that reduces the partition's spread, because any copy is better than none. The second goal restores the spread when it can.
  */
+
+import type { Sliced } from '../../base/effort.ts';
 import { mayHold } from '../../base/failure-domains.ts';
 import type { MoveReason } from '../../base/move-reasons.ts';
-import type { Sliced } from './effort.ts';
 import { type BrokerState, bestDestination, type Layout, othersOf, type PartitionState } from './layout.ts';
 import type { Obstacles } from './obstacles.ts';
 import { compareDestinations, fitsRepair, keepsSpread } from './rules.ts';

@@ -2,7 +2,7 @@
  * The rules for choosing a broker for a replica. There are two hard constraints: a replica must {@link fits | fit}, and a move must
  * {@link keepsSpread | keep the spread}. Among the brokers that remain, {@link compareDestinations} gives the order of preference.
  */
-import { compareBySharedDomains, type Domains, sharedDomainCount } from '../../base/failure-domains.ts';
+import { type Domains, sharedDomainCount } from '../../base/failure-domains.ts';
 import { rackRank } from '../../base/leader-racks.ts';
 
 /** The share of a disk's capacity up to which a move may fill it, unless the move protects data. */
@@ -75,7 +75,19 @@ export function keepsSpread(from: Domains, to: Domains, others: readonly Domains
  * with fewer of them, then a rack with fewer of them, and then the best of the topic's leader racks that has none.
  */
 export function compareDestinations(a: Destination, b: Destination, others: readonly Domains[], leaderRacks: readonly string[]): number {
-  const bySpread = compareBySharedDomains(a, b, others);
-  if (bySpread !== 0 || leaderRacks.length === 0 || sharedDomainCount('rack', a, others) > 0) return bySpread;
+  const byMachine = sharedDomainCount('machine', a, others) - sharedDomainCount('machine', b, others);
+  return byMachine || compareRackDestinations(a, b, others, leaderRacks);
+}
+
+/** The part of {@link compareDestinations} that is the same for all brokers of a rack. */
+export function compareRackDestinations(
+  a: Destination,
+  b: Destination,
+  others: readonly Domains[],
+  leaderRacks: readonly string[],
+): number {
+  const sharedByA = sharedDomainCount('rack', a, others);
+  const bySpread = sharedByA - sharedDomainCount('rack', b, others);
+  if (bySpread !== 0 || leaderRacks.length === 0 || sharedByA > 0) return bySpread;
   return rackRank(leaderRacks, a.rackName) - rackRank(leaderRacks, b.rackName);
 }

@@ -1,6 +1,7 @@
 /** Goal 2: spreads each partition's replicas over racks and machines, and gives it a replica in each of its topic's leader racks. */
+
+import type { Sliced } from '../../base/effort.ts';
 import { compareBySharedDomains, sharedDomainCount } from '../../base/failure-domains.ts';
-import type { Sliced } from './effort.ts';
 import {
   type BrokerState,
   bestDestination,

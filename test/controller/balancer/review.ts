@@ -1,10 +1,11 @@
 /** Runs the balancer's review on an image, for tests that need no controller. */
+
+import { runToEnd } from '../../../src/base/effort.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
 import { decisionRecords } from '../../../src/controller/balancer/move-records.ts';
 import { type ReviewOptions, reviewCluster } from '../../../src/controller/balancer/review.ts';
 import { goneBrokers } from '../../../src/controller/balancer/survey.ts';
 import { UsageReports } from '../../../src/controller/balancer/usage-reports.ts';
-import { runToEnd } from '../../../src/controller/planner/effort.ts';
 import type { MetadataImage } from '../../../src/metadata/image.ts';
 
 /** The input of a placement on brokers without limits. */

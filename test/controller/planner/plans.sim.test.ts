@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { runToEnd } from '../../../src/base/effort.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import { runToEnd } from '../../../src/controller/planner/effort.ts';
 import { SWAP_GAP_TO_BEGIN, SWAP_GAP_TO_END } from '../../../src/controller/planner/even-disks.ts';
 import { LOAD_GAP_TO_BEGIN } from '../../../src/controller/planner/even-leaders.ts';
 import { planBalance, planEvacuation, planLeaders } from '../../../src/controller/planner/plans.ts';

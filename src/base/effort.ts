@@ -1,10 +1,10 @@
-/** Lets a long computation pause, so that planning for a large cluster does not block the controller's event loop. */
-import type { Scheduler } from '../../base/environment.ts';
+/** Lets a long computation pause, so that it does not block the event loop. The planner and the metadata's checkpoints use it. */
+import type { Scheduler } from './environment.ts';
 
 /** A computation that yields between slices of work, and finally returns a `Result`. */
 export type Sliced<Result = void> = Generator<void, Result, void>;
 
-/** The work in one slice. A unit is about one comparison of two brokers, so that a slice takes a few milliseconds. */
+/** The work in one slice. A unit is about one comparison of two small objects, so that a slice takes a few milliseconds. */
 const UNITS_PER_SLICE = 40_000;
 
 /** Counts work, to decide when a computation should yield. It counts units instead of time, so that a simulation stays deterministic. */
