@@ -238,6 +238,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         'node bench/connect/iceberg.ts --smoke --systems flotilla',
         'node bench/connect/mirror.ts --records 200000 --rounds 1 --warm-up 0',
         'node bench/links/main.ts --smoke',
+        'node bench/balancer/main.ts --smoke',
         'node bench/streams/main.ts --smoke',
         'node bench/tiers/main.ts --smoke',
         'node bench/sql/many.ts --smoke',

@@ -68,12 +68,13 @@ export async function readLayout(admin: Admin, topics: readonly string[] | undef
   return { brokers: byId(cluster.brokers), capacities, partitions };
 }
 
-/** Without a controller that reports them, a plan is made without them. The controller still refuses a move that does not fit. */
+/** If the capacities cannot be read, a plan is made without them. The controller still refuses a move that does not fit. */
 async function readCapacities(admin: Admin, call: CallOptions): Promise<readonly BrokerCapacity[]> {
   try {
     return (await admin.balancerStatus(call)).brokers;
   } catch (error) {
-    if (error instanceof FlotillaError && (error.code === 'UNSUPPORTED_VERSION' || error.code === 'NOT_CONTROLLER')) return [];
+    const unavailable = ['UNSUPPORTED_VERSION', 'NOT_CONTROLLER', 'CLUSTER_AUTHORIZATION_FAILED'];
+    if (error instanceof FlotillaError && unavailable.includes(error.code)) return [];
     throw error;
   }
 }

@@ -6,6 +6,7 @@ import { featuresOf } from '../../src/client/admin/features.ts';
 import { lagOf } from '../../src/client/admin/group-lag.ts';
 import type {
   Admin,
+  BalancerReport,
   BrokerAnswer,
   BrokerScrub,
   BrokerStateName,
@@ -111,6 +112,17 @@ export class FakeCluster {
   readonly consumers: ConsumerOptions[] = [];
   readonly topicIds = new Map<string, string>();
   ongoing: OngoingReassignment[] = [];
+  /** The pinned partitions, as TOPIC/PARTITION. */
+  readonly pinned = new Set<string>();
+  balancer: BalancerReport = {
+    mode: 'full',
+    isDefaultMode: true,
+    state: 'balanced',
+    waitingFor: undefined,
+    blocked: [],
+    pinnedPartitions: 0,
+    brokers: [],
+  };
   /** How many polls show a reassignment as in progress before it completes. */
   looksToMove = 1;
   /** The number of partitions in each reassignment call. */
@@ -331,7 +343,8 @@ export class FakeCluster {
     const partitions = logs.map((_, partition) => {
       const held = this.#heldBy(name, partition, replicas);
       const recoveries = this.recovered.get(`${name}/${partition}`) ?? [];
-      return { partition, leader: this.led.get(`${name}/${partition}`) ?? held[0]!, leaderEpoch: 7, replicas: held, recoveries };
+      const pin = this.pinned.has(`${name}/${partition}`) ? { pinned: true } : {};
+      return { partition, leader: this.led.get(`${name}/${partition}`) ?? held[0]!, leaderEpoch: 7, replicas: held, recoveries, ...pin };
     });
     return { name, topicId: this.#idOf(name), partitions, configs };
   }
@@ -451,6 +464,7 @@ export class FakeCluster {
         }
         return this.ongoing;
       },
+      balancerStatus: async () => ({ ...this.balancer, moves: this.ongoing }),
       createPartitions: async (name, partitions) => {
         const topic = this.topic(name);
         if (partitions < topic.logs.length) throw new FlotillaError('INVALID_PARTITIONS', `${name} has more.`);
@@ -468,7 +482,9 @@ export class FakeCluster {
           this.onReassign(`${topic}/${partition}`);
           if (topicId !== this.#idOf(topic)) throw new FlotillaError('UNKNOWN_TOPIC_ID', `no topic has the id ${topicId}`);
         }
-        if (!validateOnly) this.#reassign(partitions);
+        if (validateOnly) return;
+        for (const { topic, partition, pin } of partitions) if (pin === false) this.pinned.delete(`${topic}/${partition}`);
+        this.#reassign(partitions);
       },
       cancelReassignments: async (partitions) => {
         const names = new Set(partitions.map(({ topic, partition }) => `${topic}/${partition}`));

@@ -1,7 +1,7 @@
 /** Seeds that once failed. A change to the simulator changes what a seed does, so a seed does not replace a test of its bug. */
 
 /** CI runs these broker seeds with `--tiers off`. With the next ones they draw every kind of fault, which failed-seeds.test.ts checks. */
-export const CI_SEEDS = [26, 253443, 300041, 9002087, 9003410, 9006210, 81000132];
+export const CI_SEEDS = [26, 27, 253443, 300041, 9002087, 9003410, 9006210, 81000132];
 
 /** CI runs these with `--tiers on`. */
 export const CI_TIER_SEEDS = [220, 1384];

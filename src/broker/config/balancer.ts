@@ -39,7 +39,7 @@ export interface BalancerConfig {
 
 type BalancerKey = (typeof balancerKeys)[number]['key'];
 
-export function balancerConfig(values: { number(key: BalancerKey): number; text(key: BalancerKey): string }): BalancerConfig {
+export function balancerConfig(values: { number(key: BalancerKey): number; text(key: BalancerKey): string | undefined }): BalancerConfig {
   const mode = values.text(BALANCER_MODE);
   return {
     mode: balancerModes.find((each) => each === mode),

@@ -19,7 +19,7 @@ export function withMemoryLimits(sources: ConfigSources, { processes }: Plan): C
   return { ...sources, memory: { processBytes, heapBytes: getHeapStatistics().heap_size_limit } };
 }
 
-/** Returns the limit of the control group, or else the machine's memory. Without a limit, `constrainedMemory` returns 0 or a huge number. */
+/** Returns the control group's limit, or else the machine's memory. Without a limit, `constrainedMemory` returns 0 or a huge number. */
 function machineMemoryBytes(): number {
   return Math.min(totalmem(), process.constrainedMemory() || totalmem());
 }

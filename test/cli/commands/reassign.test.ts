@@ -185,8 +185,8 @@ describe('reassign status and cancel', () => {
   it('shows the progress of new replicas', async () => {
     const { out, code } = await flotilla(['reassign', 'status'], { cluster: moving() });
     expect(code).toBe(0);
-    expect(out).toMatch(/^orders\/0 +1,2,3 +1,2,4 +10 B +4 +25% +750 +catching-up$/m);
-    expect(out).toMatch(/^orders\/1 +2,3,1 +2,3 +10 B +- +- +- +no-leader$/m);
+    expect(out).toMatch(/^orders\/0 +1,2,3 +1,2,4 +10 B +4 +25% +750 +catching-up +was requested$/m);
+    expect(out).toMatch(/^orders\/1 +2,3,1 +2,3 +10 B +- +- +- +no-leader +was requested$/m);
     const { json } = await flotilla(['reassign', 'status', '--json'], { cluster: moving() });
     expect(json).toMatchObject([{ newcomers: [{ brokerId: 4, share: 0.25, behind: 750 }] }, { target: [2, 3], newcomers: [] }, {}]);
     expect((await flotilla(['reassign', 'status'], { cluster: cluster() })).err).toBe('No moves are in progress.\n');
@@ -224,6 +224,38 @@ describe('reassign status and cancel', () => {
       err: 'No matching moves are in progress.\n',
     });
     expect(fake.ongoing).toHaveLength(3);
+  });
+});
+
+describe('reassign unpin', () => {
+  function pinned(): FakeCluster {
+    const fake = cluster();
+    fake.add('clicks', 2);
+    for (const name of ['orders/0', 'orders/2', 'clicks/1']) fake.pinned.add(name);
+    return fake;
+  }
+
+  it.each([
+    [['orders'], ['clicks/1']],
+    [['orders/2', 'clicks'], ['orders/0']],
+    [['--all'], []],
+  ])('%j leaves %j pinned, and moves nothing', async (names, remaining) => {
+    const fake = pinned();
+    const { code, out } = await flotilla(['reassign', 'unpin', ...names], { cluster: fake });
+    expect([code, [...fake.pinned], fake.ongoing]).toEqual([0, remaining, []]);
+    expect(out).toBe(`Unpinned ${3 - remaining.length} partitions. The balancer may move them again.\n`);
+  });
+
+  it('changes nothing if a name is unknown or the arguments are invalid', async () => {
+    const fake = pinned();
+    expect(await flotilla(['reassign', 'unpin', 'orders', 'clicks/7'], { cluster: fake })).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('clicks/7 does not exist.'),
+    });
+    expect((await flotilla(['reassign', 'unpin'], { cluster: fake })).code).toBe(2);
+    expect((await flotilla(['reassign', 'unpin', 'orders', '--all'], { cluster: fake })).code).toBe(2);
+    expect((await flotilla(['reassign', 'unpin', 'orders/1'], { cluster: fake })).err).toContain('None of these partitions is pinned.');
+    expect(fake.pinned.size).toBe(3);
   });
 });
 

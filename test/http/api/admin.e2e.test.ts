@@ -212,6 +212,9 @@ describe('the cluster', () => {
     await expect(api.get('/api/reassignments/plan?topic=orders&broker=2')).rejects.toMatchObject({ status: 404 });
     await api.post('/api/reassignments', { partitions: [{ topic: 'orders', partition: 0, brokers: [1] }] });
     expect(await api.get('/api/reassignments')).toEqual({ partitions: [] });
+    await expect
+      .poll(() => api.get('/api/balancer'), { timeout: 20_000 })
+      .toMatchObject({ mode: 'full', pinnedPartitions: 1, blocked: [], brokers: [{ brokerId: 1 }] });
     expect(await api.post('/api/reassignments/cancel')).toEqual({ cancelled: 0 });
   });
 

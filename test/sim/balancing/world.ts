@@ -3,6 +3,7 @@
  * partition at its retention limit. It fails as soon as a disk passes its watermark.
  */
 
+import { messageOf } from '../../../src/base/errors.ts';
 import { Client } from '../../../src/client/client.ts';
 import { newestMetadata } from '../../../src/testing/settled.ts';
 import { hostOf, SimCluster } from '../../../src/testing/world/cluster.ts';
@@ -48,7 +49,7 @@ export class BalancingWorld {
   /** The end offset of each partition according to the acknowledgements, by TOPIC/PARTITION. */
   readonly #acknowledged = new Map<string, number>();
   readonly #failures: unknown[] = [];
-  #producer;
+  #producer!: ReturnType<Client['producer']>;
   #isLoading = false;
 
   private constructor(shape: BalancingShape) {
@@ -70,7 +71,7 @@ export class BalancingWorld {
   /** Starts brokers, and waits until they are ready. */
   async start(...ids: number[]): Promise<void> {
     const { signal } = new AbortController();
-    await this.settle(Promise.all(ids.map((id) => this.cluster.start(id).then(() => this.cluster.machine(id).broker.ready(signal)))));
+    await this.settle(Promise.all(ids.map((id) => this.cluster.start(id).then(() => this.cluster.machine(id).broker?.ready(signal)))));
   }
 
   settle<T>(promise: Promise<T>): Promise<T> {
@@ -98,7 +99,7 @@ export class BalancingWorld {
       const name = random.pick(names);
       // Records that waited through an outage would all arrive at once, and exceed the retention limit.
       if (unanswered.has(name)) return;
-      const [topic, partition] = name.split('/');
+      const [topic = '', partition] = name.split('/');
       unanswered.add(name);
       void this.#send(topic, Number(partition)).then(() => unanswered.delete(name));
     };
@@ -121,7 +122,7 @@ export class BalancingWorld {
   /** Cuts the brokers of a rack off from all other machines. Returns the function that heals it. */
   cutOff(rack: string): () => void {
     const ids = this.cluster.machines.map(({ id }) => id);
-    const inRack = ids.filter((id) => this.shape.machines[id - 1].rack === rack);
+    const inRack = ids.filter((id) => this.cluster.rackOf(id) === rack);
     const others = ['client', ...ids.filter((id) => !inRack.includes(id)).map(hostOf)];
     const directions = inRack.flatMap((id) => bothWays(hostOf(id), others));
     return this.cluster.network.impose(directions, { blocked: true });
@@ -170,8 +171,8 @@ export class BalancingWorld {
     let restingMs = 0;
     for (let waitedMs = 0; ; waitedMs += 1_000) {
       await this.run(1_000);
-      const status = await this.status().catch((error) => ({ error: error.message }));
-      const isAtRest = status.moves?.length === 0 && status.waitingFor === undefined;
+      const status = await this.status().catch(messageOf);
+      const isAtRest = typeof status !== 'string' && status.moves.length === 0 && status.waitingFor === undefined;
       restingMs = isAtRest ? restingMs + 1_000 : 0;
       if (restingMs >= 12_000) return status;
       if (waitedMs > withinMs)
