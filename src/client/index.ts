@@ -87,7 +87,7 @@ export type {
 } from './admin/jobs.ts';
 export type { LinkAdmin, LinkChange, LinkConfigs, SwitchOptions } from './admin/links.ts';
 export type { ChangeOptions, TopicChangeOptions } from './admin/operations.ts';
-export type { PartitionRecovery, RecoveryCandidate, RecoveryPlan } from './admin/partition-recovery.ts';
+export type { EmptyRestart, PartitionRecovery, RecoveryCandidate, RecoveryPlan } from './admin/partition-recovery.ts';
 export type { QueueLimits } from './admin/queue-limits.ts';
 export type {
   DeadLetter,

@@ -136,7 +136,9 @@ function checkReplicasCanMove(image: MetadataImage, leaving: ReadonlySet<BrokerI
   }
   const immovable = on.filter(({ partition }) => !hasHealthyMajority(image, partition));
   if (immovable.length === 0) return;
-  refuse(`Cannot move ${named(immovable)}: most of the replicas are lost or on brokers that are down. Start those brokers first.`);
+  refuse(
+    `Cannot move ${named(immovable)}: most of the replicas are lost or on brokers that are down. Start those brokers first. If they are lost for good, run flotilla partition recover, with --empty where no replica is left.`,
+  );
 }
 
 interface TopicPartition {

@@ -32,6 +32,7 @@ import { metricsSubscriptionRecords } from './client-metrics.ts';
 import { groupConfigsRecords } from './group-configs.ts';
 import { placePartitionsRecords, placeTopicRecords } from './manual-placement.ts';
 import { recoverPartitionRecords } from './partition-recovery.ts';
+import { restartPartitionRecords } from './partition-restart.ts';
 import { upgradePinRecords } from './pins.ts';
 import { controllersRecords } from './quorum-members.ts';
 import { replicationFactorRecords } from './replication-factor.ts';
@@ -77,7 +78,14 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
     case 'changeControllers':
       return controllersRecords(image, operation, input.configuration);
     case 'recoverPartition':
-      return recoverPartitionRecords(image, operation, input.atMs);
+      if (operation.empty === undefined) return recoverPartitionRecords(image, operation, input.atMs);
+      checkLevel(image, BALANCER_LEVEL);
+      return restartPartitionRecords(image, operation, operation.empty, {
+        seed: input.seed,
+        limitsOf: reportedLimits(image, input.reports),
+        atMs: input.atMs,
+        lastEndOffset: (topicId, partition) => input.reports.endOffsetOf(topicId, partition),
+      });
     case 'alterBrokerConfigs':
       return brokerConfigRecords(image, operation, input.validateBrokerConfigs);
     case 'setGroupConfigs':

@@ -4,7 +4,7 @@
  * broker/partition/succession.ts.
  */
 import { FlotillaError } from '../base/errors.ts';
-import { type MetadataImage, namedReplicas, type PartitionImage } from '../metadata/image.ts';
+import { type MetadataImage, namedReplicas, type PartitionImage, type TopicImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { hasHealthyMajority, isHealthy } from './replica-health.ts';
 import { findTopic } from './topics.ts';
@@ -22,21 +22,11 @@ export const TERM_MARGIN = 1_000;
  * Throws INVALID_REQUEST if the partition's generation differs from the one that the caller saw.
  */
 export function recoverPartitionRecords(image: MetadataImage, request: RecoverPartition, atMs: number): MetadataRecord[] {
-  const { topic: name, topicId, partition: number, generation, replicaId, term, endOffset, lastTerm, force } = request;
-  const topic = findTopic(image, { name, topicId });
-  const partition = topic.partitions[number];
-  const what = `${name}/${number}`;
-  if (partition === undefined) {
-    throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `${what} does not exist. The topic has ${topic.partitions.length} partitions.`);
-  }
+  const { partition: number, generation, replicaId, term, endOffset, lastTerm, force } = request;
+  const { topic, partition, what } = findPartition(image, request);
   const newest = partition.recoveries.at(-1);
   if (newest !== undefined && newest.groupGeneration === generation + 1 && newest.replicaId === replicaId) return [];
-  if (partition.groupGeneration !== generation) {
-    throw new FlotillaError(
-      'INVALID_REQUEST',
-      `${what} was recovered in the meantime, from broker ${newest?.brokerId}. Check its state again.`,
-    );
-  }
+  checkGeneration(what, partition, generation);
   const survivor = namedReplicas(partition).find((replica) => replica.replicaId === replicaId);
   const broker = survivor && image.brokers.get(survivor.brokerId);
   if (survivor === undefined || broker === undefined || broker.fenced || broker.directoryId !== survivor.directoryId) {
@@ -50,8 +40,30 @@ export function recoverPartitionRecords(image: MetadataImage, request: RecoverPa
   return [{ type: 'recoverPartition', topicId: id, partition: number, replicaId, leaderEpoch, endOffset, lastTerm, atMs }];
 }
 
+/** `what` names the partition in messages. Throws UNKNOWN_TOPIC_OR_PARTITION or UNKNOWN_TOPIC_ID. */
+export function findPartition(
+  image: MetadataImage,
+  request: Pick<RecoverPartition, 'topic' | 'topicId' | 'partition'>,
+): { readonly topic: TopicImage; readonly partition: PartitionImage; readonly what: string } {
+  const topic = findTopic(image, { name: request.topic, topicId: request.topicId });
+  const partition = topic.partitions[request.partition];
+  const what = `${request.topic}/${request.partition}`;
+  if (partition === undefined) {
+    throw new FlotillaError('UNKNOWN_TOPIC_OR_PARTITION', `${what} does not exist. The topic has ${topic.partitions.length} partitions.`);
+  }
+  return { topic, partition, what };
+}
+
+/** Refuses a plan that was made for another generation, so that two operators cannot recover a partition twice by accident. */
+export function checkGeneration(what: string, { groupGeneration, recoveries }: PartitionImage, generation: number): void {
+  if (groupGeneration === generation) return;
+  const newest = recoveries.at(-1);
+  const how = newest?.restart === undefined ? `from broker ${newest?.brokerId}` : 'with an empty log';
+  throw new FlotillaError('INVALID_REQUEST', `${what} was recovered in the meantime, ${how}. Check its state again.`);
+}
+
 /** Refuses a recovery, which may lose data, if the partition can still elect a leader. */
-function checkStuck(image: MetadataImage, what: string, partition: PartitionImage): void {
+export function checkStuck(image: MetadataImage, what: string, partition: PartitionImage): void {
   if (!hasHealthyMajority(image, partition)) return;
   const there = partition.replicas.filter((replica) => isHealthy(image, partition, replica)).map(({ brokerId }) => brokerId);
   throw new FlotillaError(

@@ -7,6 +7,7 @@ import type { BrokerState, ProcessRoles, ReplicaAssignment } from '../metadata/i
 import type { SchemaIdsRecord } from '../metadata/schema-ids.ts';
 import type { SecurityRecord } from '../metadata/security-records.ts';
 import type { Owner } from '../security/owner.ts';
+import type { RestartSurvey } from './partition-restart.ts';
 import type { QuorumStatus } from './quorum-status.ts';
 
 export interface Controller {
@@ -140,8 +141,10 @@ export interface RecoverPartition {
   readonly lastTerm: number;
   /** The highest term that any replica of the group reported. */
   readonly term: number;
-  /** Recover even if a majority is intact and live. */
+  /** Recover even if a majority is intact and live. With `empty`, it only means that the bucket need not be readable. */
   readonly force: boolean;
+  /** Set if there is no survivor, and the partition is to restart with an empty log. See partition-restart.ts. */
+  readonly empty?: RestartSurvey;
 }
 
 /** An atomic change to a broker's settings. */

@@ -24,6 +24,7 @@ import { type BrokerState, brokerStates, type ReplicaAssignment } from '../metad
 import { type SecurityRecord, securityCodec } from '../metadata/security-records.ts';
 import { decodeRecords, encodeRecords } from '../rsm/codec.ts';
 import type { QuorumMember, QuorumStatus } from './quorum-status.ts';
+import { restartFromWire, restartToWire } from './restart-wire.ts';
 import type { ControllerHint, Operation, PlaceTopic, UsageReport } from './types.ts';
 
 export function errorToWire(error: unknown, leader: ControllerHint | undefined): WireError {
@@ -140,7 +141,7 @@ export function operationToWire(operation: Operation): NonNullable<MessageInitSh
         lastTerm: BigInt(operation.lastTerm),
       };
       const value = { ...named(operation), partition, generation, ...survivor, term: BigInt(operation.term), force };
-      return { case: 'recoverPartition', value };
+      return { case: 'recoverPartition', value: { ...value, ...restartToWire(operation.empty) } };
     }
     case 'alterBrokerConfigs': {
       const { brokerId = 0, set, remove, before } = operation;
@@ -292,7 +293,7 @@ function recoveryFromWire(wire: RecoverPartitionOnWire): Operation {
     lastTerm: Number(lastTerm),
     term: Number(term),
   };
-  return { type: 'recoverPartition', topic, topicId: optionalTopicIdFromBytes(topicId), ...numbers, force };
+  return { type: 'recoverPartition', topic, topicId: optionalTopicIdFromBytes(topicId), ...numbers, force, ...restartFromWire(wire) };
 }
 
 function settingsOf(entries: readonly ConfigEntry[]): Readonly<Record<string, string>> {

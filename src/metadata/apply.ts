@@ -20,7 +20,7 @@ import {
 } from './image.ts';
 import { withLagging, withoutBroker } from './lagging.ts';
 import { applyLinkRecord } from './links.ts';
-import { asCreated, committed, failed, leavingOf, recovered, targeted, withoutTarget } from './partition-replicas.ts';
+import { asCreated, committed, failed, leavingOf, recovered, restarted, targeted, withoutTarget } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
 import { withMoveReason, withPin } from './placements.ts';
 import type {
@@ -257,6 +257,12 @@ class ImageBuilder {
         return;
       case 'recoverPartition':
         this.#changeReplicas(record.topicId, record.partition, (partition) => recovered(partition, record));
+        this.#led(record.topicId, record.partition);
+        return;
+      case 'restartPartition':
+        this.#assertNext(record.replicaId);
+        this.#nextReplicaId++;
+        this.#changeReplicas(record.topicId, record.partition, (partition) => restarted(partition, record));
         this.#led(record.topicId, record.partition);
         return;
       case 'laggingReplicas':

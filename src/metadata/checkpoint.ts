@@ -18,7 +18,7 @@
  *       from format 2: varint term and varint index of the replicas' configuration, varint targetEpoch,
  *         u8 target, [replicas of the target, replicas leaving], varint failed, for each: varint replicaId
  *       from format 3: varint owedReplicas, varint recoveries, for each: varint groupGeneration, varint replicaId, varint brokerId,
- *         varint endOffset, varint lastTerm, varint leaderEpoch, varint atMs
+ *         varint endOffset, varint lastTerm, varint leaderEpoch, varint atMs, and from format 12: u8 isRestart, [restart, as in restarts.ts]
  *     from format 6: the lagging replicas, as in lagging.ts
  *     from format 10: its source, as in restores.ts
  *     from format 11: its mirror, as in links.ts
@@ -85,6 +85,7 @@ import {
   writeReplicas as writeReplicasWithDisks,
   writeRoles,
 } from './records.ts';
+import { readRestart, writeRestart } from './restarts.ts';
 import { readRestores, readSource, writeRestores, writeSource } from './restores.ts';
 import { readSchemaIds, writeSchemaIds } from './schema-ids.ts';
 import { emptySecurity } from './security.ts';
@@ -263,7 +264,7 @@ function writeTopic(w: ByteWriter, topic: TopicImage, format: number): void {
       .varint(leaderEpoch);
     writeReplicas(w, replicas, disks);
     if (format !== FIRST_FORMAT) writeMoves(w, partition, disks);
-    if (format >= OPERATIONS_FORMAT) writeRecoveries(w, partition);
+    if (format >= OPERATIONS_FORMAT) writeRecoveries(w, partition, format);
   }
   if (format >= KAFKA_PARITY_FORMAT) writeLagging(w, topic.partitions);
   if (format < TIERS_FORMAT) return;
@@ -286,13 +287,17 @@ function writeMoves(w: ByteWriter, { configuration, targetEpoch, target, failed 
   for (const replicaId of failed) w.varint(replicaId);
 }
 
-function writeRecoveries(w: ByteWriter, { owedReplicas, recoveries }: PartitionImage): void {
+function writeRecoveries(w: ByteWriter, { owedReplicas, recoveries }: PartitionImage, format: number): void {
   w.varint(owedReplicas).varint(recoveries.length);
-  for (const { groupGeneration, replicaId, brokerId, endOffset, lastTerm, leaderEpoch, atMs } of recoveries)
+  for (const { groupGeneration, replicaId, brokerId, endOffset, lastTerm, leaderEpoch, atMs, restart } of recoveries) {
     w.varint(groupGeneration).varint(replicaId).varint(brokerId).varint(endOffset).varint(lastTerm).varint(leaderEpoch).varint(atMs);
+    if (format < BALANCER_FORMAT) continue;
+    w.u8(restart === undefined ? 0 : 1);
+    if (restart !== undefined) writeRestart(w, restart);
+  }
 }
 
-function readRecoveries(r: ByteReader): Pick<PartitionImage, 'owedReplicas' | 'recoveries'> {
+function readRecoveries(r: ByteReader, format: number): Pick<PartitionImage, 'owedReplicas' | 'recoveries'> {
   const owedReplicas = r.varint();
   const recoveries = Array.from({ length: r.count(7) }, () => ({
     groupGeneration: r.varint(),
@@ -302,6 +307,7 @@ function readRecoveries(r: ByteReader): Pick<PartitionImage, 'owedReplicas' | 'r
     lastTerm: r.varint(),
     leaderEpoch: r.varint(),
     atMs: r.varint(),
+    ...(format >= BALANCER_FORMAT && r.u8() === 1 && { restart: readRestart(r) }),
   }));
   return { owedReplicas, recoveries };
 }
@@ -354,7 +360,7 @@ function readPartition(r: ByteReader, partition: number, disks: readonly Disk[],
   const image = { ...asCreated(partition, readReplicas(r, disks)), groupGeneration, leader, leaderEpoch };
   if (format === FIRST_FORMAT) return image;
   const moved = { ...image, ...readMoves(r, disks) };
-  return format >= OPERATIONS_FORMAT ? { ...moved, ...readRecoveries(r) } : moved;
+  return format >= OPERATIONS_FORMAT ? { ...moved, ...readRecoveries(r, format) } : moved;
 }
 
 function readMoves(r: ByteReader, disks: readonly Disk[]): Pick<PartitionImage, 'configuration' | 'targetEpoch' | 'target' | 'failed'> {

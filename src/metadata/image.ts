@@ -9,6 +9,7 @@ import type { MoveReason } from '../base/move-reasons.ts';
 import type { MetricsSubscriptions } from './client-metrics.ts';
 import type { GroupConfigs } from './group-configs.ts';
 import type { Links, MirrorImage } from './links.ts';
+import type { EmptyRestart } from './restarts.ts';
 import type { RestoresImage, TopicSource } from './restores.ts';
 import type { SchemaIdsImage } from './schema-ids.ts';
 import type { SecurityImage } from './security.ts';
@@ -174,7 +175,7 @@ export interface PartitionImage {
 /** The number of recoveries remembered per partition. */
 export const MAX_RECOVERIES = 8;
 
-/** Records that the partition permanently lost its majority and continued from one replica (docs/adr/0013). */
+/** Records that the partition permanently lost its majority and continued from one replica, or from none (docs/adr/0013). */
 export interface PartitionRecovery {
   /** The generation of the new group. */
   readonly groupGeneration: number;
@@ -192,6 +193,8 @@ export interface PartitionRecovery {
   readonly leaderEpoch: number;
   /** Milliseconds since the epoch, by the controller's clock. */
   readonly atMs: number;
+  /** Set if no replica survived. The replica is then a new one, and `endOffset` and `lastTerm` are 0. */
+  readonly restart?: EmptyRestart;
 }
 
 export interface ReplicaTarget {

@@ -11,6 +11,7 @@ import {
 } from './image.ts';
 import { withLagging } from './lagging.ts';
 import type { RecoverPartitionRecord, ReplicasCommittedRecord, SetTargetRecord } from './records.ts';
+import type { RestartPartitionRecord } from './restarts.ts';
 
 const NO_CONFIGURATION = { term: 0, index: 0 };
 const NONE_FAILED: readonly ReplicaId[] = [];
@@ -59,11 +60,26 @@ export function recovered(
     'a survivor is one of the replicas',
     replicaId,
   );
+  return nextGeneration(partition, survivor, { endOffset, lastTerm, leaderEpoch, atMs });
+}
+
+/** Replaces the partition's group with a new group whose only replica is a new, empty one. */
+export function restarted(partition: PartitionImage, record: RestartPartitionRecord): PartitionImage {
+  const { replicaId, brokerId, directoryId, leaderEpoch, atMs, restart } = record;
+  return nextGeneration(partition, { replicaId, brokerId, directoryId }, { endOffset: 0, lastTerm: 0, leaderEpoch, atMs, restart });
+}
+
+function nextGeneration(
+  partition: PartitionImage,
+  replica: ReplicaAssignment,
+  details: Omit<PartitionRecovery, 'groupGeneration' | 'replicaId' | 'brokerId'>,
+): PartitionImage {
+  const { leaderEpoch } = details;
   assert(leaderEpoch > partition.leaderEpoch, 'leader epochs only grow', { leaderEpoch, before: partition.leaderEpoch });
   const groupGeneration = partition.groupGeneration + 1;
-  const recovery = { groupGeneration, replicaId, brokerId: survivor.brokerId, endOffset, lastTerm, leaderEpoch, atMs };
+  const recovery = { groupGeneration, replicaId: replica.replicaId, brokerId: replica.brokerId, ...details };
   return {
-    ...asCreated(partition.partition, [survivor]),
+    ...asCreated(partition.partition, [replica]),
     groupGeneration,
     recoveries: [...partition.recoveries, recovery].slice(-MAX_RECOVERIES),
     owedReplicas: partition.owedReplicas + wantedCount(partition) - 1,
@@ -122,7 +138,8 @@ function sameReplica(a: ReplicaAssignment, b: ReplicaAssignment): boolean {
 
 function sameRecovery(a: PartitionRecovery, b: PartitionRecovery): boolean {
   const sameLog = a.replicaId === b.replicaId && a.brokerId === b.brokerId && a.endOffset === b.endOffset && a.lastTerm === b.lastTerm;
-  return sameLog && a.groupGeneration === b.groupGeneration && a.leaderEpoch === b.leaderEpoch && a.atMs === b.atMs;
+  const sameStart = a.restart?.startOffset === b.restart?.startOffset;
+  return sameLog && sameStart && a.groupGeneration === b.groupGeneration && a.leaderEpoch === b.leaderEpoch && a.atMs === b.atMs;
 }
 
 function sameList<T>(a: readonly T[], b: readonly T[], same: (a: T, b: T) => boolean): boolean {

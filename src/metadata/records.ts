@@ -54,6 +54,7 @@
  *   52 to 54                   From feature level 16: links and mirrors (see links.ts)
  *   55    addCopiedAcl         From feature level 16. See security-records.ts.
  *   56 and 57                  From feature level 17: pinned partitions, and the reasons for moves (see placements.ts)
+ *   58    restartPartition     From feature level 17. See restarts.ts.
  *
  * `replicas` is: varint count, for each: varint replicaId, varint brokerId, uuid directoryId.
  *
@@ -87,6 +88,7 @@ import {
 import { type LaggingRecord, laggingBodies } from './lagging.ts';
 import { type LinkRecord, linkBodies, type TopicMirrorRecord } from './links.ts';
 import { type PlacementRecord, placementBodies } from './placements.ts';
+import { type RestartPartitionRecord, restartBodies } from './restarts.ts';
 import { type RestoresRecord, restoresBodies, type TopicSourceRecord } from './restores.ts';
 import type { SchemaIdsRecord } from './schema-ids.ts';
 import { type SecurityRecord, securityBodies } from './security-records.ts';
@@ -123,6 +125,7 @@ export type MetadataRecord =
   | { readonly type: 'brokerMachine'; readonly brokerId: BrokerId; readonly machine: string }
   | QuorumRecoveredRecord
   | RecoverPartitionRecord
+  | RestartPartitionRecord
   | TopicSourceRecord
   | RestoresRecord
   | LinkRecord
@@ -406,6 +409,7 @@ const bodies: BodyCodecs<MetadataRecord> = {
   ...metricsSubscriptionBodies,
   ...linkBodies,
   ...placementBodies,
+  ...restartBodies,
   brokerMachine: {
     number: 35,
     write: (w, r) => w.varint(r.brokerId).string(r.machine),

@@ -8,6 +8,7 @@ import { machineTooEarly } from '../membership/machine-level.ts';
 import { LEADERS_WITHIN_MS, type Readiness, readinessOf } from '../membership/readiness.ts';
 import { type ObservedComponents, observe } from '../metrics/observation.ts';
 import type { BrokerOperations } from '../operations/broker-operations.ts';
+import { surveyPartition } from '../operations/cluster/restart-survey.ts';
 import { FlowOperations } from '../operations/flows/flows.ts';
 import { OvertakenGroups } from '../operations/flows/overtaken.ts';
 import { ClassicGroupOperations } from '../operations/groups/classic-groups.ts';
@@ -36,6 +37,7 @@ import { produceHandler } from '../rpc/produce-stream.ts';
 import { queueAdminHandlers } from '../rpc/queue-admin.ts';
 import { limitHandlers } from '../rpc/queue-limits.ts';
 import { workerHandlers } from '../rpc/queue-workers.ts';
+import { surveyPartitionHandler, surveyThrough } from '../rpc/recovery-peers.ts';
 import { restoreHandlers } from '../rpc/restores.ts';
 import { scheduleHandlers } from '../rpc/schedules.ts';
 import { schemaHandlers } from '../rpc/schemas.ts';
@@ -150,6 +152,7 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
   const ofGroups = groupHandlers(context, groups);
   const { sources, seeder } = hosted.restore;
   const restoring = { operations, sources, coordinators: hosted.coordinators, controller: () => activeController(quorum.quorum) };
+  const surveying = { broker: context, host, coordinators: hosted.coordinators, sources, surveyAt: surveyThrough(hosted.others) };
   dispatcher.addStreams(
     produceHandler(context),
     fetchHandler(context),
@@ -162,7 +165,8 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
     scrubHandler(context, upkeep.scrubber, host),
     createBackupHandler(quorum, hosted.others.callPeer),
     describeConfigsHandler(hosted, dynamic),
-    ...adminHandlers({ ...hosted, ...quorum, host }),
+    ...adminHandlers({ ...hosted, ...quorum, host, surveyPartition: (call, request) => surveyPartition(surveying, call, request) }),
+    surveyPartitionHandler(surveying),
     ...securityHandlers(security.context),
     ...ofGroups.unary,
     ...workerHandlers(context, deliveries, shareGroups),

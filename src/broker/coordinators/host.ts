@@ -74,6 +74,11 @@ export class CoordinatorHost<C extends Coordinator> {
     };
   }
 
+  /** The coordinators of all replicas on this broker, including followers. */
+  *all(): Iterable<C> {
+    for (const { coordinator } of this.#open.values()) yield coordinator;
+  }
+
   /** The coordinators that are active on this broker. */
   *active(): Iterable<C> {
     for (const { coordinator } of this.#open.values()) if (coordinator.active) yield coordinator;

@@ -3,6 +3,7 @@ import type { TopicId } from '../../base/ids.ts';
 import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
 import { type Group, sizeOf } from '../../coordinator/group/state/image.ts';
 import { numberOf, topicOf } from '../../coordinator/group/state/partition-key.ts';
+import { restartOffsetOf } from '../../metadata/restarts.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { consumedBy, doneBeyond } from '../operations/groups/group-positions.ts';
 import { listed } from '../operations/groups/groups.ts';
@@ -44,7 +45,12 @@ export async function progressOfGroups(
     let lag = 0;
     for (const [key, committed] of offsets) {
       const end = ends.here(topicOf(key), numberOf(key)) ?? elsewhere.get(topicOf(key))?.get(numberOf(key));
-      if (end !== undefined) lag += Math.max(0, end - committed.offset - doneBeyond(committed));
+      if (end === undefined) continue;
+      // The offsets that an empty restart has skipped are not records.
+      const partition = context.metadata.image.topics.get(topicOf(key))?.partitions[numberOf(key)];
+      const restartOffset = partition === undefined ? 0 : restartOffsetOf(partition);
+      const doneTo = Math.max(committed.offset + doneBeyond(committed), restartOffset);
+      lag += Math.max(0, end - doneTo);
     }
     return { group: group.groupId, members: sizeOf(group), lag };
   });

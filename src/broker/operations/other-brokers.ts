@@ -4,6 +4,7 @@ import type { BrokerId, ReplicaId } from '../../base/ids.ts';
 import type { PartitionTiers } from '../../contracts/tiers.ts';
 import type { OpenTransaction } from '../../coordinator/transaction/participant.ts';
 import type { PartitionRecovery } from '../../metadata/image.ts';
+import type { EmptyRestart } from '../../metadata/restarts.ts';
 import type { SettingType } from '../config/setting-type.ts';
 import type { ConfigSource } from '../config/sources.ts';
 import type { SegmentSize } from '../upkeep/topic-retention.ts';
@@ -71,11 +72,15 @@ export interface PartitionDescription {
   readonly leaderEpoch: number;
   /** The preferred leader first. */
   readonly replicas: readonly BrokerId[];
-  readonly recoveries: readonly Pick<PartitionRecovery, 'groupGeneration' | 'brokerId' | 'endOffset' | 'atMs'>[];
+  readonly recoveries: readonly DescribedRecovery[];
   /** Undefined if the leader gave no description. {@link error} has the reason. */
   readonly log: LedLog | undefined;
   /** If `log` is also set, some of its segments could not be read. */
   readonly error: FlotillaError | undefined;
+}
+
+export interface DescribedRecovery extends Pick<PartitionRecovery, 'groupGeneration' | 'brokerId' | 'endOffset' | 'atMs'> {
+  readonly restart?: Omit<EmptyRestart, 'queueGroups'> | undefined;
 }
 
 /** What a partition's leader knows of its log. */

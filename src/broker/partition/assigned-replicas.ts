@@ -21,8 +21,16 @@ import {
 } from '../../base/ids.ts';
 import { Timers } from '../../base/timers.ts';
 import type { FailedReplica } from '../../controller/types.ts';
-import { type MetadataDelta, type MetadataView, namedReplicas, type PartitionImage, type TopicImage } from '../../metadata/image.ts';
+import {
+  type MetadataDelta,
+  type MetadataView,
+  namedReplicas,
+  type PartitionImage,
+  type PartitionRecovery,
+  type TopicImage,
+} from '../../metadata/image.ts';
 import { mirrorOf } from '../../metadata/links.ts';
+import { restartOffsetOf } from '../../metadata/restarts.ts';
 import type { TopicConfig } from '../config/config.ts';
 import { effectiveTopicConfig } from '../config/dynamic-config.ts';
 import { withNeededSettings } from '../config/protected-topics.ts';
@@ -60,7 +68,7 @@ export interface AssignedReplicasOptions extends OpenPartitionOptions {
   readonly metadata: MetadataView;
   /** Read on each use. See {@link AssignedReplicas.reconfigure}. */
   readonly topicDefaults: TopicConfig;
-  /** Needed for restored topics. */
+  /** Needed for restored topics, and for partitions that restart empty. */
   readonly seeder?: ReplicaSeeder;
   /** Set if the data directory is an outdated copy. */
   readonly outdated?: OutdatedCopy | undefined;
@@ -466,10 +474,13 @@ export class AssignedReplicas {
     const config = configOfPartition(this.#configOf(topic), partition);
     const replica = { ...wanted, group, config, latest };
     if (awaitsSeed(topic, partition) && (await this.#beginSeeding(slot, replica))) return;
+    const recovery = partition.recoveries.at(-1);
+    if (recovery?.restart !== undefined && recovery.replicaId === replicaId) await this.#beginEmptyLog(replica, recovery);
     const opened = await openPartition(this.#options, this.#observers, replica);
     slot.opened = opened;
     this.#held.set(partitionKeyOf(group), group);
     const newest = metadata.image.topics.get(topic.topicId);
+    opened.restartOffset = restartOffsetOf(partition);
     opened.mirror = mirrorOf(newest ?? topic, partition.partition);
     partitions.show(opened);
     // The configuration or the number of replicas may have changed while the replica was opening.
@@ -480,6 +491,12 @@ export class AssignedReplicas {
     if (opened.replica.quarantined !== undefined) this.#hide(slot, replicaReplacedError(opened));
     this.#leadershipChanged(opened);
     log.debug('partition.opened', { topic: topic.name, partition: partition.partition, replicaId });
+  }
+
+  async #beginEmptyLog(replica: ReplicaToOpen, recovery: PartitionRecovery): Promise<void> {
+    // The attempt creates the replica's directory even if it fails.
+    this.#held.set(partitionKeyOf(replica.group), replica.group);
+    await must(this.#options.seeder, 'a broker has a seeder').beginEmptyLog(replica, recovery);
   }
 
   /** Resolves with false if the replica can open now. */

@@ -101,6 +101,8 @@ export class Partition implements Participant {
   readonly load: PartitionLoad;
   /** What the metadata wants. `state.mirror` says how far the log has come. */
   mirror: MirrorImage | undefined;
+  /** The offset at which the partition last restarted empty, or 0. */
+  restartOffset = 0;
   readonly #environment: Environment;
   readonly #crc32c: Crc32c;
   /** Needed to inspect batches, and for timestamp lookups. */
@@ -425,13 +427,14 @@ export class Partition implements Participant {
   }
 
   /**
-   * Reads about `maxBytes` of committed batches, starting with the batch that contains `from`. Returns at least one batch, except at the
+   * Reads about `maxBytes` of committed batches, starting with the batch that contains `position`. Returns at least one batch, except at the
    * end.
    * Errors: OFFSET_OUT_OF_RANGE below the log start or past the leader's log end. A reader past the high watermark waits instead
    * ({@link subscribe}), because that position is legitimate on a follower or just after an election.
    */
-  async read(from: number, maxBytes: number, isolation: Isolation): Promise<TransactionalRun> {
-    this.checkReadable(from);
+  async read(position: number, maxBytes: number, isolation: Isolation): Promise<TransactionalRun> {
+    this.checkReadable(position);
+    const from = Math.max(position, this.logStartOffset);
     const until = this.readableTo(isolation);
     if (from >= until) return { chunks: [], bytes: 0, nextOffset: from };
     const { log } = this.replica;
@@ -461,11 +464,15 @@ export class Partition implements Participant {
     this.#checkEpoch(leaderEpoch);
   }
 
-  /** Errors: OFFSET_OUT_OF_RANGE. */
+  /**
+   * After an empty restart, positions from before it lead to the first new record, for as long as that exists. An error would make a
+   * consumer with auto.offset.reset=latest skip the new records. Errors: OFFSET_OUT_OF_RANGE.
+   */
   checkReadable(from: number): void {
     const { leadership } = this.replica;
     const end = leadership.role === 'leader' && leadership.ready ? this.logEndOffset : Number.POSITIVE_INFINITY;
-    if (from >= this.logStartOffset && from <= end) return;
+    const start = this.logStartOffset === this.restartOffset ? 0 : this.logStartOffset;
+    if (from >= start && from <= end) return;
     throw new FlotillaError(
       'OFFSET_OUT_OF_RANGE',
       `Offset ${from} is out of range. ${this.topic}-${this.partition} holds offsets ${this.logStartOffset} to ${this.highWatermark}.`,

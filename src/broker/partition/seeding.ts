@@ -5,7 +5,7 @@
  * to an empty log. A replica with older metadata seeds anyway, which is safe because the seed is a committed prefix.
  */
 
-import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/image.ts';
+import type { MetadataImage, PartitionImage, PartitionRecovery, TopicImage } from '../../metadata/image.ts';
 import type { TopicSource } from '../../metadata/restores.ts';
 import type { ReplicaToOpen } from './open-partition.ts';
 
@@ -28,6 +28,8 @@ export interface SeedingObserver {
 export interface ReplicaSeeder {
   /** Starts the seeding, and does not wait for the bucket. Resolves with undefined if the replica needs none. */
   begin(replica: ReplicaToOpen, observer: SeedingObserver): Promise<Seeding | undefined>;
+  /** Writes the log with which the partition restarts after this recovery, unless the replica already has entries. */
+  beginEmptyLog(replica: ReplicaToOpen, recovery: PartitionRecovery): Promise<void>;
 }
 
 /** A partition whose backup is damaged must not keep the cluster without backups for good. */

@@ -27,15 +27,16 @@ export async function adoptOrDeleteOldData(
 ): Promise<boolean> {
   const settings = logSettingsOf(topicDefaults);
   const newest = recoveries.at(-1);
-  if (newest !== undefined && newest.replicaId === replicaId) {
+  if (newest !== undefined && newest.replicaId === replicaId && newest.restart === undefined) {
     const configuration = { voters: [{ replicaId, brokerId, directoryId }], outgoing: [], learners: [] };
     await host.inherit(held ?? group, { group, replicaId, settings, term: newest.leaderEpoch, configuration });
     log.warn('partition.recovered', { group: formatGroupKey(group), replicaId, endOffset: newest.endOffset });
     return true;
   }
   if (held === undefined) return false;
-  const without = recoveries.find(({ groupGeneration }) => groupGeneration > generationOf(held));
-  const kept = await host.abandon(held, settings, without?.endOffset ?? 0);
+  // A later recovery, such as an empty restart, may have lost records that the first one kept.
+  const keptTo = recoveries.filter(({ groupGeneration }) => groupGeneration > generationOf(held)).map(({ endOffset }) => endOffset);
+  const kept = await host.abandon(held, settings, keptTo.length === 0 ? 0 : Math.min(...keptTo));
   const advice = 'The replica has records that may be lost elsewhere. It stays in quarantine until you remove it.';
   log.warn('partition.superseded', { group: formatGroupKey(held), kept, ...(kept ? { advice } : {}) });
   return false;

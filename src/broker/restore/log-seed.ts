@@ -27,9 +27,9 @@ export async function readSeed(context: SeedContext, source: TopicSource, partit
   const id = { topicId: source.topicId, partition };
   const term = firstTermOf(backup, id);
   const machineState = await machineStateOf(context, source, id);
-  if (machineState !== undefined) return withoutRecords(term, (index) => encodeCheckpoint(index, machineState));
+  if (machineState !== undefined) return withoutRecords(term, 0, (index) => encodeCheckpoint(index, machineState));
   const stored = await backup.partition(id, signal);
-  if (stored === undefined) return withoutRecords(term, () => new ProducerState(0).encode(0));
+  if (stored === undefined) return withoutRecords(term, 0, () => new ProducerState(0).encode(0));
   const end = await readEnd(context, stored);
   if (source.name === CONFIGS_TOPIC)
     stopConnectors(await readConnectors(backup.batches(stored, signal), end, context), end, source.atMs, crc32c);
@@ -67,13 +67,14 @@ async function machineStateOf(context: SeedContext, source: TopicSource, id: Par
   return undefined;
 }
 
-function withoutRecords(term: number, state: LogSeed['state']): LogSeed {
+/** Returns a log that has only state, and whose first record will get the offset. */
+export function withoutRecords(term: number, offset: number, state: LogSeed['state']): LogSeed {
   return {
-    terms: [{ term, offset: 0 }],
-    logStartOffset: 0,
-    localFrom: 0,
+    terms: [{ term, offset }],
+    logStartOffset: offset,
+    localFrom: offset,
     cleanedTo: 0,
-    nextOffset: 0,
+    nextOffset: offset,
     remote: undefined,
     batches: [],
     state,

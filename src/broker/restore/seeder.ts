@@ -1,4 +1,4 @@
-/** Fills the empty logs of restored partitions from their backup. ../partition/seeding.ts says when. */
+/** Fills the empty logs of restored partitions from their backup, and begins those of restarted ones. ../partition/seeding.ts says when. */
 
 import { InvariantError, must } from '../../base/assert.ts';
 import { exponentialMs } from '../../base/backoff.ts';
@@ -8,7 +8,7 @@ import type { GroupKey } from '../../base/ids.ts';
 import { RemoteStorageError } from '../../base/object-store.ts';
 import { pause } from '../../base/pause.ts';
 import { Semaphore } from '../../base/semaphore.ts';
-import type { MetadataView } from '../../metadata/image.ts';
+import type { MetadataView, PartitionRecovery } from '../../metadata/image.ts';
 import type { HardState } from '../../raft/core/types.ts';
 import { type LogSeed, stageSeed } from '../../storage/snapshot/seed.ts';
 import type { BrokerStorage } from '../../storage/storage.ts';
@@ -18,6 +18,7 @@ import { protectedTopic } from '../config/protected-topics.ts';
 import type { ReplicaToOpen } from '../partition/open-partition.ts';
 import { awaitsSeed, type ReplicaSeeder, type Seeding, type SeedingObserver } from '../partition/seeding.ts';
 import type { RecordCodecs } from './connectors.ts';
+import { emptyLogSeed } from './empty-log.ts';
 import { readSeed } from './log-seed.ts';
 import type { Sources } from './sources.ts';
 
@@ -77,6 +78,28 @@ export class Seeder implements ReplicaSeeder {
         return running;
       },
     };
+  }
+
+  async beginEmptyLog(replica: ReplicaToOpen, recovery: PartitionRecovery): Promise<void> {
+    const { storage, log: logger, fatal } = this.#options;
+    const { group, replicaId, config, latest, topic } = replica;
+    const { log, tail, hardState, whole } = await storage.openLog(group, logSettingsOf(config), replicaId, latest);
+    await storage.closeLog(group);
+    if (!whole || log.lastIndex + tail.length > 0) return;
+    const restart = must(recovery.restart, 'the recovery is a restart');
+    const { lastTerm } = await stageSeed(storage.stagingOf(group), logSettingsOf(config), emptyLogSeed(topic, recovery, restart)).catch(
+      (error: unknown) => {
+        // Unlike damage, a failed write leaves nothing that would keep the next attempt from succeeding.
+        throw new FlotillaError('LEADER_NOT_AVAILABLE', `Its empty log could not be written. ${sentenceOf(error)}`, { cause: error });
+      },
+    );
+    try {
+      await this.#install(replica, lastTerm > hardState.term ? { term: lastTerm, vote: 0, commit: 0 } : hardState);
+    } catch (error) {
+      fatal(error as Error);
+      throw error;
+    }
+    logger.warn('partition.restarted', { topic: topic.name, partition: replica.partition.partition, startOffset: restart.startOffset });
   }
 
   #isAwaited({ topic, partition }: ReplicaToOpen): boolean {

@@ -4,6 +4,8 @@ import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, topicIdToBytes } from '../../base/ids.ts';
 import { NO_TOPIC } from '../../base/internal-topics.ts';
+import type { RestartSurvey } from '../../controller/partition-restart.ts';
+import type { RecoverPartition } from '../../controller/types.ts';
 import { configsFromWire, operationFromWire, optionalTopicIdFromBytes } from '../../controller/wire.ts';
 import {
   Admin,
@@ -34,6 +36,7 @@ import { JOBS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { QuorumRecovery } from '../../metadata/image.ts';
 import { type CallContext, METADATA_INDEX_HEADER, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
+import type { Call } from '../operations/call.ts';
 import { allocateProducerIds, describeCluster, listReassignments, operate, reassignPartitions } from '../operations/cluster/cluster.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { awaitMetadata, type ControllerContext, UnseenDecisionError } from '../operations/decisions.ts';
@@ -56,6 +59,8 @@ export const API_VERSION = 1;
 export interface AdminOptions extends ClusterContext, ControllerContext {
   /** This broker's replicas. */
   readonly host: ReplicaSource;
+  /** See surveyPartition. */
+  readonly surveyPartition: (call: Call, request: RecoverPartition) => Promise<RestartSurvey>;
 }
 
 export function adminHandlers(options: AdminOptions): [string, UnaryHandler][] {
@@ -92,9 +97,9 @@ function onceKnown(broker: BrokerContext, { method, handle }: UnaryHandler): Una
 }
 
 class AdminService {
-  readonly #context: ControllerContext;
+  readonly #context: AdminOptions;
 
-  constructor(context: ControllerContext) {
+  constructor(context: AdminOptions) {
     this.#context = context;
   }
 
@@ -210,10 +215,14 @@ class AdminService {
     const response = create(OperateResponseSchema);
     const { validateOnly, forwarded } = request;
     return this.#respond(response, call, {
-      work: () => {
+      work: async () => {
         // A user who chose the id of a deleted topic could reach the remaining data of another user's topic.
         if (request.operation.case === 'placeTopic') this.#context.broker.authorizer.check(callerOf(call), 'act-as-broker');
-        return operate(this.#context, callOf(call, request, forwarded), operationFromWire(request), { validateOnly });
+        const ownCall = callOf(call, request, forwarded);
+        let operation = operationFromWire(request);
+        if (operation.type === 'recoverPartition' && operation.empty !== undefined && !forwarded)
+          operation = { ...operation, empty: await this.#context.surveyPartition(ownCall, operation) };
+        return operate(this.#context, ownCall, operation, { validateOnly });
       },
       done: ({ index }) => {
         response.metadataIndex = BigInt(index);

@@ -96,11 +96,18 @@ function partitionFromWire(described: PartitionOnWire, errors: SharedNotLeaderEr
     leader: leader === 0 ? undefined : (leader as BrokerId),
     leaderEpoch,
     replicas: replicas as BrokerId[],
-    recoveries: recoveries.map(({ generation, brokerId, endOffset, atMs }) => ({
+    recoveries: recoveries.map(({ generation, brokerId, endOffset, atMs, restart }) => ({
       groupGeneration: generation,
       brokerId: brokerId as BrokerId,
       endOffset: Number(endOffset),
       atMs: Number(atMs),
+      ...(restart && {
+        restart: {
+          startOffset: Number(restart.startOffset),
+          knownEndOffset: Number(restart.knownEndOffset),
+          bucketEndOffset: Number(restart.bucketEndOffset),
+        },
+      }),
     })),
     log: logStartOffset < 0n ? undefined : logFromWire(described),
     error: error && partitionError(error, errors),

@@ -17,6 +17,7 @@ import { Jobs } from '../../gen/flotilla/v1/jobs_pb.ts';
 import { LinkPeers, Links } from '../../gen/flotilla/v1/link_pb.ts';
 import { QueuePeers, Queues } from '../../gen/flotilla/v1/queue_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
+import { RecoveryPeers } from '../../gen/flotilla/v1/recovery_pb.ts';
 import { RestorePeers, Restores } from '../../gen/flotilla/v1/restore_pb.ts';
 import { SchedulePeers, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
 import { Schemas } from '../../gen/flotilla/v1/schema_pb.ts';
@@ -48,6 +49,7 @@ const services: readonly DescService[] = [
   SchemaPeers,
   BackupPeers,
   RestorePeers,
+  RecoveryPeers,
   LinkPeers,
   QueuePeers,
   SchedulePeers,
@@ -61,6 +63,7 @@ export const isBetweenBrokers = ({ parent }: DescMethod) =>
   parent === SchemaPeers ||
   parent === BackupPeers ||
   parent === RestorePeers ||
+  parent === RecoveryPeers ||
   parent === LinkPeers ||
   parent === QueuePeers ||
   parent === SchedulePeers;

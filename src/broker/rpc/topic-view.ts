@@ -28,8 +28,20 @@ export function topicToWire({ name, topicId, partitions, configs }: TopicImage):
 }
 
 export function recoveriesToWire(recoveries: PartitionDescription['recoveries']): PartitionRecovery[] {
-  return recoveries.map(({ groupGeneration: generation, brokerId, endOffset, atMs }) =>
-    create(PartitionRecoverySchema, { generation, brokerId, endOffset: BigInt(endOffset), atMs: BigInt(atMs) }),
+  return recoveries.map(({ groupGeneration: generation, brokerId, endOffset, atMs, restart }) =>
+    create(PartitionRecoverySchema, {
+      generation,
+      brokerId,
+      endOffset: BigInt(endOffset),
+      atMs: BigInt(atMs),
+      ...(restart && {
+        restart: {
+          startOffset: BigInt(restart.startOffset),
+          knownEndOffset: BigInt(restart.knownEndOffset),
+          bucketEndOffset: BigInt(restart.bucketEndOffset),
+        },
+      }),
+    }),
   );
 }
 

@@ -2,9 +2,10 @@
 import { createInterface } from 'node:readline';
 import { concurrently } from '../../base/concurrently.ts';
 import { messageOf } from '../../base/errors.ts';
-import type { Admin, RecoveryCandidate, RecoveryPlan } from '../../client/index.ts';
+import type { Admin, PartitionRecovery, RecoveryCandidate, RecoveryPlan } from '../../client/index.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { count, integerText } from '../output/format.ts';
+import { restartLossText } from '../output/restart-text.ts';
 import { table } from '../output/table.ts';
 import type { Call, Session } from '../session.ts';
 
@@ -20,28 +21,41 @@ export interface RecoverOptions {
   readonly dryRun?: boolean;
   readonly yes?: boolean;
   readonly force?: boolean;
+  readonly empty?: boolean;
 }
 
 interface Result {
   readonly plan: RecoveryPlan;
   readonly error: string | undefined;
+  /** Set if the partition was restarted empty. */
+  readonly recovery?: PartitionRecovery | undefined;
 }
 
 export async function recoverPartitions(session: Session, names: readonly string[], options: RecoverOptions): Promise<void> {
-  const { allOffline = false, from, acceptDataLoss = false, dryRun = false, force = false } = options;
+  const { allOffline = false, from, acceptDataLoss = false, dryRun = false, force = false, empty = false } = options;
   if (allOffline === names.length > 0) throw new UsageError('Give either TOPIC/PARTITION … or --all-offline.');
+  if (empty && from !== undefined) throw new UsageError('Give either --from or --empty.');
   await using client = await session.connect();
   const { admin } = client;
   const plans = allOffline ? await offline(admin, from, session.call) : await plansFor(admin, names, from, session.call);
-  if (dryRun || !acceptDataLoss || plans.length === 0) return await showOnly(session, plans, acceptDataLoss || dryRun);
-  if (!session.json) await show(session, plans);
-  const due = plans.filter(({ survivor, needless }) => survivor !== undefined && (needless === undefined || force));
-  if (due.length > 0 && options.yes !== true && !(await agrees(session, due))) throw new Failure('Nothing was changed.');
-  const results = await recoverAll(admin, plans, force, session.call);
-  if (session.json) await session.out.json(results.map(({ plan, error }) => ({ ...plan, recovered: error === undefined, error })));
+  if (dryRun || !acceptDataLoss || plans.length === 0) return await showOnly(session, plans, empty, acceptDataLoss || dryRun);
+  if (!session.json) await show(session, plans, empty);
+  const due = plans.filter((plan) => (empty ? canRestart(plan) : plan.survivor !== undefined && (plan.needless === undefined || force)));
+  if (due.length > 0 && options.yes !== true && !(await agrees(session, due, empty))) throw new Failure('Nothing was changed.');
+  const outcomes = await recoverAll(admin, plans, { force, empty }, session.call);
+  const results = empty ? await withRestarts(admin, outcomes, session.call) : outcomes;
+  if (session.json)
+    await session.out.json(
+      results.map(({ plan, error, recovery }) => ({ ...plan, recovered: error === undefined, error, restart: recovery?.restart })),
+    );
   else for (const result of results) await session.out.line(resultText(result));
   const failed = results.filter(({ error }) => error !== undefined).length;
   if (failed > 0) throw new Failure(`${count(failed, 'partition')} ${failed === 1 ? 'was' : 'were'} not recovered.`);
+}
+
+/** A replica without any entry is no reason to keep the partition's offsets. */
+function canRestart({ survivor, needless }: RecoveryPlan): boolean {
+  return needless === undefined && (survivor === undefined || survivor.lastIndex === 0);
 }
 
 function plansFor(admin: Admin, names: readonly string[], from: number | undefined, call: Call): Promise<RecoveryPlan[]> {
@@ -61,16 +75,16 @@ async function offline(admin: Admin, from: number | undefined, call: Call): Prom
       );
 }
 
-async function showOnly(session: Session, plans: readonly RecoveryPlan[], isRequested: boolean): Promise<void> {
+async function showOnly(session: Session, plans: readonly RecoveryPlan[], empty: boolean, isRequested: boolean): Promise<void> {
   if (session.json) await session.out.json(plans);
   else if (plans.length === 0) session.note('There is nothing to recover: every partition has a majority of its replicas.');
-  else await show(session, plans);
+  else await show(session, plans, empty);
   if (isRequested || plans.length === 0) return;
   if (plans.every(({ needless }) => needless !== undefined)) throw new Failure('Nothing was changed.');
   throw new Failure('Nothing was changed. Add --accept-data-loss if the missing brokers will never come back.');
 }
 
-async function show(session: Session, plans: readonly RecoveryPlan[]): Promise<void> {
+async function show(session: Session, plans: readonly RecoveryPlan[], empty: boolean): Promise<void> {
   if (plans.length > MAX_SHOWN_IN_DETAIL) {
     const rows = plans.map(({ group, survivor, replicas, needless }) => [
       group,
@@ -80,18 +94,35 @@ async function show(session: Session, plans: readonly RecoveryPlan[]): Promise<v
       replicas.flatMap(({ brokerId, endOffset }) => (endOffset === undefined ? brokerId : [])).join(','),
       needless ?? '',
     ]);
-    return void (await session.out.line(
-      table(['PARTITION', 'SURVIVOR', 'ENDS AT OFFSET', 'LOG', 'MISSING', 'WHY NOT NEEDED'], rows, session.colour),
-    ));
+    await session.out.line(table(['PARTITION', 'SURVIVOR', 'ENDS AT OFFSET', 'LOG', 'MISSING', 'WHY NOT NEEDED'], rows, session.colour));
+    await showRestarts(session, plans.filter(canRestart), empty);
+    return;
   }
   for (const plan of plans) {
-    const { group, replicas, survivor, loss, needless } = plan;
+    const { replicas, survivor, loss } = plan;
     await session.out.line(table(['BROKER', 'LOG', 'ENDS AT OFFSET', 'LAST TERM', 'PROBLEM'], replicas.map(rowOf), session.colour));
-    if (needless !== undefined) await session.out.line(`${group} needs no recovery: ${needless}`);
-    else if (survivor === undefined) await session.out.line(`${group} cannot be recovered: none of the available replicas can be used`);
-    else await session.out.line(`${group} would be recovered from broker ${survivor.brokerId}, at offset ${survivor.endOffset}`);
-    for (const each of survivor === undefined ? [] : loss) await session.out.line(`- ${each}`);
+    await session.out.line(outlookText(plan, empty));
+    if (empty ? canRestart(plan) : survivor !== undefined) for (const each of loss) await session.out.line(`- ${each}`);
   }
+}
+
+/** Sums up the partitions of a long list that have no usable replica. */
+async function showRestarts(session: Session, plans: readonly RecoveryPlan[], empty: boolean): Promise<void> {
+  if (plans.length === 0) return;
+  const partitions = count(plans.length, 'partition');
+  if (!empty) return void (await session.out.line(`No replica is left of ${partitions}. Only --empty can restart such a partition.`));
+  await session.out.line(`${partitions} would be restarted empty. For each partition to which it applies:`);
+  for (const each of new Set(plans.flatMap(({ loss }) => loss))) await session.out.line(`- ${each}`);
+}
+
+function outlookText(plan: RecoveryPlan, empty: boolean): string {
+  const { group, survivor, needless } = plan;
+  if (needless !== undefined) return `${group} needs no recovery: ${needless}`;
+  if (empty && canRestart(plan)) return `${group} would be restarted empty`;
+  if (survivor === undefined)
+    return `${group} cannot be recovered: none of the available replicas can be used; only --empty can restart it`;
+  if (empty) return `${group} would not be restarted empty: broker ${survivor.brokerId} has a usable replica`;
+  return `${group} would be recovered from broker ${survivor.brokerId}, at offset ${survivor.endOffset}`;
 }
 
 function rowOf({ brokerId, log, endOffset, lastTerm, reason }: RecoveryCandidate): (string | number)[] {
@@ -99,11 +130,12 @@ function rowOf({ brokerId, log, endOffset, lastTerm, reason }: RecoveryCandidate
 }
 
 /** Asks the user to confirm. Scripts pass --yes instead. */
-async function agrees(session: Session, due: readonly RecoveryPlan[]): Promise<boolean> {
+async function agrees(session: Session, due: readonly RecoveryPlan[], empty: boolean): Promise<boolean> {
   const what = due.length === 1 ? `${due[0]?.group}` : `${count(due.length, 'partition')}`;
-  session.streams.stderr.write(
-    `Recovering ${what} permanently discards the records that only the missing replicas have. Type yes to continue: `,
-  );
+  const warning = empty
+    ? `Restarting ${what} empty permanently discards all records.`
+    : `Recovering ${what} permanently discards the records that only the missing replicas have.`;
+  session.streams.stderr.write(`${warning} Type yes to continue: `);
   const lines = createInterface({ input: session.streams.stdin });
   try {
     for await (const line of lines) return line.trim() === 'yes';
@@ -114,11 +146,16 @@ async function agrees(session: Session, due: readonly RecoveryPlan[]): Promise<b
 }
 
 /** Recovers each partition independently, and returns the error of each one that failed. */
-async function recoverAll(admin: Admin, plans: readonly RecoveryPlan[], force: boolean, call: Call): Promise<Result[]> {
+async function recoverAll(
+  admin: Admin,
+  plans: readonly RecoveryPlan[],
+  options: { readonly force: boolean; readonly empty: boolean },
+  call: Call,
+): Promise<Result[]> {
   const errors = new Map<RecoveryPlan, string>();
   await concurrently(plans, MAX_CONCURRENT_RECOVERIES, async (plan) => {
     try {
-      await admin.recoverPartition(plan, { ...call, acceptDataLoss: true, force });
+      await admin.recoverPartition(plan, { ...call, ...options, acceptDataLoss: true });
     } catch (error) {
       if (call.signal.aborted) throw error;
       errors.set(plan, messageOf(error));
@@ -127,7 +164,19 @@ async function recoverAll(admin: Admin, plans: readonly RecoveryPlan[], force: b
   return plans.map((plan) => ({ plan, error: errors.get(plan) }));
 }
 
-function resultText({ plan: { group, survivor }, error }: Result): string {
+/** Adds where each restarted partition begins, which only the controller's decision tells. */
+async function withRestarts(admin: Admin, results: readonly Result[], call: Call): Promise<Result[]> {
+  const names = [...new Set(results.flatMap(({ plan, error }) => (error === undefined ? plan.topic : [])))];
+  const topics = new Map((await admin.listTopics({ ...call, names, internal: true })).map((topic) => [topic.name, topic]));
+  return results.map(({ plan, error }) => {
+    const recoveries = error === undefined ? topics.get(plan.topic)?.partitions[plan.partition]?.recoveries : undefined;
+    return { plan, error, recovery: recoveries?.find(({ generation }) => generation === plan.generation + 1) };
+  });
+}
+
+function resultText({ plan: { group, survivor }, error, recovery }: Result): string {
   if (error !== undefined) return error.startsWith(group) ? error : `${group}: ${error}`;
+  if (recovery?.restart !== undefined)
+    return `${group}: restarted empty on broker ${recovery.brokerId}; ${restartLossText(recovery.restart)}`;
   return `${group}: broker ${survivor?.brokerId} leads, from offset ${survivor?.endOffset} on; replicas on other brokers follow automatically`;
 }

@@ -17,6 +17,7 @@ import { executeMoves } from '../cluster/moves.ts';
 import { warnOfReplicas } from '../cluster/replica-warnings.ts';
 import { UsageError } from '../failures.ts';
 import { byteSize, count, integerText, shortDuration } from '../output/format.ts';
+import { restartLossText } from '../output/restart-text.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
 
@@ -96,10 +97,12 @@ export async function describeTopic(session: Session, name: string): Promise<voi
   await printOpenTransactions(session, topic.partitions);
   await printHotKeys(session, topic.partitions);
   for (const { partition, recoveries } of topic.partitions) {
-    for (const { brokerId, endOffset, atMs } of recoveries) {
+    for (const { brokerId, endOffset, atMs, restart } of recoveries) {
       const when = new Date(atMs).toISOString();
       await session.out.line(
-        `partition ${partition} was recovered from broker ${brokerId} at ${when}; records that other replicas had from offset ${endOffset} on are lost`,
+        restart !== undefined
+          ? `partition ${partition} was restarted empty on broker ${brokerId} at ${when}; ${restartLossText(restart)}`
+          : `partition ${partition} was recovered from broker ${brokerId} at ${when}; records that other replicas had from offset ${endOffset} on are lost`,
       );
     }
   }

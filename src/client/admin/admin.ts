@@ -83,7 +83,7 @@ import {
 } from './input.ts';
 import { LinkAdmin } from './links.ts';
 import { type ChangeOptions, idToWire, operate, type TopicChangeOptions } from './operations.ts';
-import { planRecoveries, planRecovery, type RecoveryPlan, recoveryToWire } from './partition-recovery.ts';
+import { planRecoveries, planRecovery, type RecoveryPlan, recoveryToWire, restartToWire } from './partition-recovery.ts';
 import { QueueAdmin } from './queues.ts';
 import { QuotaAdmin } from './quotas.ts';
 import {
@@ -495,16 +495,26 @@ export class Admin {
    * Restarts a partition from the survivor of a plan, and permanently gives up its other replicas. Records that the survivor does not have
    * are lost, and old replicas that return later are ignored. Resolves once the partition has a leader. New replicas are added
    * automatically. `force` recovers even if the plan is needless. Kafka's equivalent is an unclean leader election.
-   * @throws INELIGIBLE_REPLICA (a majority is available, or the survivor is missing or down), INVALID_REQUEST (the partition was recovered
-   *   after the plan was made), UNKNOWN_TOPIC_ID, UNSUPPORTED_VERSION
+   *
+   * If the plan has no survivor, `empty` restarts the partition without its records. The new log starts above every offset that the cluster
+   * knows was given out, and the partition's `recoveries` in {@link listTopics} say where. With `empty`, `force` only lets the restart
+   * proceed while the bucket cannot be read.
+   * @throws INELIGIBLE_REPLICA (a majority is available, the survivor is missing or down, or `empty` is set although a replica may be
+   *   usable), INVALID_REQUEST (the partition was recovered after the plan was made, or the bucket cannot be read), UNKNOWN_TOPIC_ID,
+   *   UNSUPPORTED_VERSION
    */
   async recoverPartition(
     plan: RecoveryPlan,
-    options: ChangeOptions & { readonly acceptDataLoss: true; readonly force?: boolean | undefined },
+    options: ChangeOptions & { readonly acceptDataLoss: true; readonly force?: boolean | undefined; readonly empty?: boolean | undefined },
   ): Promise<void> {
     const { observer } = this.#cluster;
-    const { force = false, ...call } = readCall(observer, 'recoverPartition', options, recoveryReads, { required: ['acceptDataLoss'] });
-    await operate(this.#changes, { case: 'recoverPartition', value: recoveryToWire(recoveryPlan(plan, 'plan'), force) }, call);
+    const {
+      force = false,
+      empty = false,
+      ...call
+    } = readCall(observer, 'recoverPartition', options, recoveryReads, { required: ['acceptDataLoss'] });
+    const toWire = empty ? restartToWire : recoveryToWire;
+    await operate(this.#changes, { case: 'recoverPartition', value: toWire(recoveryPlan(plan, 'plan'), force) }, call);
   }
 
   /**

@@ -10,14 +10,17 @@ export interface PartitionLag {
   /** The offset after the last record. */
   readonly end: number;
   /**
-   * The number of unprocessed offsets from the committed one on, including markers and aborted records. Undefined if nothing was committed,
-   * because the lag then depends on where a member starts.
+   * The number of unprocessed offsets from the committed one on, including markers and aborted records, but not those that an empty
+   * restart has skipped. Undefined if nothing was committed, because the lag then depends on where a member starts.
    */
   readonly lag: number | undefined;
   readonly metadata: string;
   /** The id of the member that the partition is assigned to. */
   readonly member: string | undefined;
 }
+
+/** An empty restart skips at least this many offsets, so a smaller lag needs no look at the partition's restarts. */
+const MIN_RESTART_GAP = 100_000;
 
 type Partition = Pick<PartitionLag, 'topic' | 'partition'>;
 
@@ -36,6 +39,7 @@ interface Group {
 export async function lagOf(
   group: Group,
   endsOf: (partitions: readonly Partition[]) => Promise<readonly number[]>,
+  restartOffsetsOf: (partitions: readonly Partition[]) => Promise<readonly number[]> = async () => [],
 ): Promise<PartitionLag[]> {
   const committed = new Map(group.offsets.filter(({ topic }) => topic !== '').map((offset) => [keyOf(offset), offset]));
   const members = new Map(group.members.flatMap(({ memberId, assigned }) => assigned.map((each) => [keyOf(each), memberId] as const)));
@@ -43,7 +47,11 @@ export async function lagOf(
   for (const each of [...committed.values(), ...group.members.flatMap(({ assigned }) => assigned)]) named.set(keyOf(each), each);
   const partitions = [...named.values()].filter(({ topic }) => topic !== '').sort(compareGroupNames);
   const ends = await endsOf(partitions);
+  const farBehind = partitions.filter((each, at) => (ends[at] ?? 0) - (committed.get(keyOf(each))?.offset ?? Infinity) >= MIN_RESTART_GAP);
+  const restartOffsets = farBehind.length === 0 ? [] : await restartOffsetsOf(farBehind);
+  const restartedAt = new Map(farBehind.map((each, at) => [keyOf(each), restartOffsets[at] ?? 0]));
   return partitions.map(({ topic, partition }, at) => {
+    const restartOffset = restartedAt.get(keyOf({ topic, partition })) ?? 0;
     const offset = committed.get(keyOf({ topic, partition }));
     const end = ends[at] ?? 0;
     return {
@@ -51,7 +59,7 @@ export async function lagOf(
       partition,
       end,
       committed: offset?.offset,
-      lag: offset && Math.max(0, end - offset.offset - acknowledgedAbove(offset)),
+      lag: offset && Math.max(0, end - Math.max(offset.offset + acknowledgedAbove(offset), restartOffset)),
       metadata: offset?.metadata ?? '',
       member: members.get(keyOf({ topic, partition })),
     };

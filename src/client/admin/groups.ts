@@ -30,6 +30,7 @@ import { queryAllCoordinators } from './every-coordinator.ts';
 import { ignoreCode } from './final-error.ts';
 import { lagOf, type PartitionLag } from './group-lag.ts';
 import { committedReads, readCall, readEach, resetReads } from './input.ts';
+import { findRestartOffsets } from './restart-offsets.ts';
 
 /**
  * The state of a consumer group.
@@ -158,10 +159,14 @@ export class GroupAdmin {
     const described = typeof group === 'string' ? await this.describe(group, left()) : group;
     if (!Array.isArray(described?.offsets) || !Array.isArray(described.members))
       throw invalidOption('group', "a group's name, or the result of groups.describe()", group);
-    return lagOf(described, (partitions) => {
-      const queries = partitions.map(({ topic, partition }) => ({ topic, partition, where: 'end' as const }));
-      return findOffsets(this.#cluster, queries, left());
-    });
+    return lagOf(
+      described,
+      (partitions) => {
+        const queries = partitions.map(({ topic, partition }) => ({ topic, partition, where: 'end' as const }));
+        return findOffsets(this.#cluster, queries, left());
+      },
+      (partitions) => findRestartOffsets(this.#cluster, partitions, left()),
+    );
   }
 
   /**

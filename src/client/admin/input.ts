@@ -186,13 +186,16 @@ export const configOwner: OptionReader<ConfigOwner> = (value, name) => {
 
 export const isolation: OptionReader<Isolation> = oneOf('read_uncommitted', 'read_committed');
 
-export const recoveryReads: OptionReaders<ChangeOptions & { acceptDataLoss: true; force?: boolean | undefined }> = {
+export const recoveryReads: OptionReaders<
+  ChangeOptions & { acceptDataLoss: true; force?: boolean | undefined; empty?: boolean | undefined }
+> = {
   ...operateReads,
   acceptDataLoss: (value, name) => {
     if (value === true) return value;
     throw invalidOption(name, "true, to confirm that you have read the plan's `loss`", value);
   },
   force: flag,
+  empty: flag,
 };
 
 export const recoveryPlan: OptionReader<RecoveryPlan> = (value, name) => {

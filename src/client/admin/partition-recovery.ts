@@ -2,6 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { parseGroupName } from '../../base/group-name.ts';
 import { type TopicId, topicIdToBytes } from '../../base/ids.ts';
+import { OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import type { PartitionRecovery as WireRecovery } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { CallOptions } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -9,7 +10,7 @@ import { describeRaftGroup, listRaftGroups } from '../raft/groups.ts';
 import type { RaftGroupDescription, RaftReplicaDescription } from '../raft/wire.ts';
 import { FinalError } from './final-error.ts';
 
-/** A past recovery: the partition gave up the majority of its replicas and continued from one survivor. */
+/** A past recovery: the partition gave up the majority of its replicas and continued from one survivor, or from none. */
 export interface PartitionRecovery {
   /** The generation of the partition's Raft group. Each recovery increments it. */
   readonly generation: number;
@@ -19,6 +20,18 @@ export interface PartitionRecovery {
   readonly endOffset: number;
   /** Milliseconds since the epoch. */
   readonly atMs: number;
+  /** Set if no replica survived, and the partition was restarted empty on `brokerId`. `endOffset` is then 0. */
+  readonly restart?: EmptyRestart;
+}
+
+/** The offsets of a partition that was restarted with an empty log. */
+export interface EmptyRestart {
+  /** The offset of the first new record. It is 0 for a mirror, which copies its source again. */
+  readonly startOffset: number;
+  /** The offset after the last one that the cluster knew was given out, or 0 if it knew of none. */
+  readonly knownEndOffset: number;
+  /** The offset after the last record that the bucket still had, or 0 if it had none. Consumers cannot read those records. */
+  readonly bucketEndOffset: number;
 }
 
 /** A replica of the partition, whether or not its broker responded. */
@@ -59,7 +72,7 @@ export interface RecoveryPlan {
   readonly replicas: readonly RecoveryCandidate[];
   /** The replica from which the partition would continue. Undefined if no available replica is usable. */
   readonly survivor: (RecoveryCandidate & { readonly endOffset: number; readonly lastTerm: number }) | undefined;
-  /** Sentences that describe what will or may be lost. */
+  /** Sentences that describe what will or may be lost. Without a survivor, they describe an empty restart. */
   readonly loss: readonly string[];
   /**
    * Why no recovery is needed: the partition has a leader, or enough replicas to elect one. Recovery then requires `force`. Undefined if
@@ -96,27 +109,49 @@ export function planFor(group: RaftGroupDescription, from?: number): RecoveryPla
   const best = replicas.find(({ brokerId, endOffset }) => endOffset !== undefined && (from ?? brokerId) === brokerId);
   const { endOffset, lastTerm } = best ?? {};
   const survivor = best === undefined || endOffset === undefined || lastTerm === undefined ? undefined : { ...best, endOffset, lastTerm };
-  const loss = survivor === undefined ? [] : lossOf(survivor, replicas);
+  const loss = survivor === undefined ? lossOfRestart(topic, partition) : lossOf(survivor, replicas);
   return { group: name, topic, topicId, partition, generation, term, replicas, survivor, loss, needless: unnecessaryReason(group) };
 }
 
 /** @throws INELIGIBLE_REPLICA */
 export function recoveryToWire(plan: RecoveryPlan, force: boolean) {
   const { group, topic, topicId, partition, generation, term, survivor, needless } = plan;
-  if (survivor === undefined)
-    throw new FinalError('INELIGIBLE_REPLICA', `${group} cannot be recovered, because no available replica is usable.`);
+  if (survivor === undefined) {
+    const advice = 'If all are lost for good, restart it without its records: add --empty, or `empty: true` in the API.';
+    throw new FinalError('INELIGIBLE_REPLICA', `${group} cannot be recovered, because no available replica is usable. ${advice}`);
+  }
   if (needless !== undefined && !force) throw new FinalError('INELIGIBLE_REPLICA', `${group} needs no recovery: ${needless}.`);
   const { replicaId, endOffset, lastTerm } = survivor;
   const numbers = { replicaId: BigInt(replicaId), endOffset: BigInt(endOffset), lastTerm: BigInt(lastTerm), term: BigInt(term) };
   return { topic, topicId: topicIdToBytes(topicId as TopicId), partition, generation, ...numbers, force };
 }
 
+/** @throws INELIGIBLE_REPLICA */
+export function restartToWire(plan: RecoveryPlan, force: boolean) {
+  const { group, topic, topicId, partition, generation, term, survivor, needless } = plan;
+  if (needless !== undefined) throw new FinalError('INELIGIBLE_REPLICA', `${group} needs no recovery: ${needless}.`);
+  if (survivor !== undefined && survivor.lastIndex !== 0) {
+    throw new FinalError(
+      'INELIGIBLE_REPLICA',
+      `${group} cannot be restarted empty, because broker ${survivor.brokerId} has a usable replica. Recover from it without --empty.`,
+    );
+  }
+  return { topic, topicId: topicIdToBytes(topicId as TopicId), partition, generation, term: BigInt(term), force, empty: true };
+}
+
 export function readRecoveries(recoveries: readonly WireRecovery[]): PartitionRecovery[] {
-  return recoveries.map(({ generation, brokerId, endOffset, atMs }) => ({
+  return recoveries.map(({ generation, brokerId, endOffset, atMs, restart }) => ({
     generation,
     brokerId,
     endOffset: Number(endOffset),
     atMs: Number(atMs),
+    ...(restart && {
+      restart: {
+        startOffset: Number(restart.startOffset),
+        knownEndOffset: Number(restart.knownEndOffset),
+        bucketEndOffset: Number(restart.bucketEndOffset),
+      },
+    }),
   }));
 }
 
@@ -166,6 +201,25 @@ function lossOf(survivor: NonNullable<RecoveryPlan['survivor']>, replicas: reado
   }
   if (log === 'unproven') loss.push(`The write-ahead log of broker ${brokerId} is damaged, so it may lack records that it acknowledged.`);
   return loss;
+}
+
+const lossOfInternalTopic: ReadonlyMap<string, string> = new Map([
+  [OFFSETS_TOPIC, 'The groups that it coordinates will lose their committed offsets, and start again as new groups do.'],
+  [
+    TRANSACTIONS_TOPIC,
+    'The transactions that it coordinates will be forgotten. Open ones are aborted, and their producers must start again.',
+  ],
+  [SCHEMAS_TOPIC, 'All schemas will be lost. Records that name them cannot be decoded until they are imported again with their ids.'],
+]);
+
+function lossOfRestart(topic: string, partition: number): string[] {
+  const internal = lossOfInternalTopic.get(topic);
+  if (internal !== undefined) return [internal];
+  const schedules = partition === 0 ? ", and the topic's schedules" : '';
+  return [
+    `All its records will be lost, including the jobs of its queues${schedules}.`,
+    'If it has records in a bucket, consumers will no longer get them. They stay there until retention deletes them.',
+  ];
 }
 
 /** Counts replicas instead of trusting the leader, because the leader of a quiesced group may not have noticed that it is alone. */

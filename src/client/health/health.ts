@@ -163,7 +163,9 @@ function lossFindings({ report: { topics } }: HealthView): Finding[] {
     for (const { partition, recoveries } of partitions) {
       const newest = recoveries?.at(-1);
       if (newest === undefined) continue;
-      tally.add(() => `${name}/${partition} (from offset ${newest.endOffset} on, ${new Date(Number(newest.atMs)).toISOString()})`);
+      const { restart, endOffset, atMs } = newest;
+      const lost = restart === undefined ? `from offset ${endOffset} on` : `restarted empty at offset ${restart.startOffset}`;
+      tally.add(() => `${name}/${partition} (${lost}, ${new Date(Number(atMs)).toISOString()})`);
     }
   }
   const { count, named } = tally;
@@ -183,7 +185,7 @@ const conditionTexts: Readonly<
     severity: 'unavailable',
     describe: (count) => `${isOrAre(count)} offline, because no majority of the replicas is available.`,
     remedy:
-      'Start the missing brokers. A partition elects a leader once a majority of its replicas is back. If the brokers are permanently lost, use `flotilla partition recover`.',
+      'Start the missing brokers. A partition elects a leader once a majority of its replicas is back. If the brokers are permanently lost, use `flotilla partition recover`, with `--empty` if no replica is left.',
   },
   leaderless: {
     severity: 'unavailable',

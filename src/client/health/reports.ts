@@ -160,7 +160,7 @@ export interface KnownTopic {
     /** True if an operator chose the brokers. */
     readonly pinned?: boolean | undefined;
     /** Past recoveries with data loss, oldest first. Older releases report none. */
-    readonly recoveries?: readonly Pick<PartitionRecovery, 'brokerId' | 'endOffset' | 'atMs'>[];
+    readonly recoveries?: readonly Pick<PartitionRecovery, 'brokerId' | 'endOffset' | 'atMs' | 'restart'>[];
   }[];
 }
 

@@ -63,10 +63,15 @@ export async function* listRaftGroups(
   }
 }
 
-const metadataGroup: KnownGroup = { name: METADATA_NAME, assigned: [], topicId: METADATA_TOPIC_ID };
+const metadataGroup: KnownGroup = { name: METADATA_NAME, assigned: [], topicId: METADATA_TOPIC_ID, generation: 0 };
 
 function partitionsOf({ name: topic, topicId, partitions }: MetadataResponse['topics'][number]): KnownGroup[] {
-  return partitions.map(({ partition, replicas }) => ({ name: { topic, partition }, assigned: replicas, topicId: hex(topicId) }));
+  return partitions.map(({ partition, replicas, recoveries }) => ({
+    name: { topic, partition },
+    assigned: replicas,
+    topicId: hex(topicId),
+    generation: recoveries.at(-1)?.generation ?? 0,
+  }));
 }
 
 function partitionNamed({ topics }: MetadataResponse, topic: string, partition: number): KnownGroup {
@@ -144,9 +149,10 @@ class BrokerReplicas {
   }
 }
 
-function assemble({ name, assigned, topicId }: KnownGroup, brokers: readonly BrokerReplicas[]): RaftGroupDescription {
+function assemble(known: KnownGroup, brokers: readonly BrokerReplicas[]): RaftGroupDescription {
+  const { name, assigned, topicId } = known;
   const reported = brokers.flatMap(({ head }) => (head !== undefined && compareGroupNames(head.name, name) === 0 ? [head] : []));
-  const generation = Math.max(0, ...reported.map((each) => each.generation));
+  const generation = Math.max(known.generation, ...reported.map((each) => each.generation));
   // A broker with stale metadata may still have a replica of a deleted topic with this name, or of an older generation.
   const current = reported.filter((each) => each.topicId === topicId && each.generation === generation);
   const replicas = current.map(({ replica }) => replica).sort((a, b) => a.brokerId - b.brokerId);

@@ -262,6 +262,8 @@ const progresses: readonly (RaftFollower['state'] | undefined)[] = [undefined, '
 
 /** What the metadata says about a group, before its brokers are asked. */
 export interface KnownGroup {
+  /** It is all that is known of the generation if no replica answers. */
+  readonly generation: number;
   readonly name: GroupName;
   /** Brokers that should have a replica. */
   readonly assigned: readonly number[];

@@ -206,6 +206,11 @@ export class GroupCoordinator implements Participant {
     return this.#runtime.state.groups.values();
   }
 
+  /** The whole state as applied locally. Not linearizable. */
+  get image(): GroupsImage {
+    return this.#runtime.state;
+  }
+
   get #runtime(): StateMachineRuntime<GroupsImage, GroupRecord, GroupsDelta> {
     return must(this.#loaded, 'open() has loaded the runtime');
   }

@@ -13,6 +13,7 @@ import { LinkPeers } from '../../../src/gen/flotilla/v1/link_pb.ts';
 import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_pb.ts';
 import { QueuePeers } from '../../../src/gen/flotilla/v1/queue_pb.ts';
 import { Raft } from '../../../src/gen/flotilla/v1/raft_pb.ts';
+import { RecoveryPeers } from '../../../src/gen/flotilla/v1/recovery_pb.ts';
 import { RestorePeers } from '../../../src/gen/flotilla/v1/restore_pb.ts';
 import { SchedulePeers } from '../../../src/gen/flotilla/v1/schedule_pb.ts';
 import { SchemaPeers } from '../../../src/gen/flotilla/v1/schema_peers_pb.ts';
@@ -56,7 +57,7 @@ describe('on a SASL listener', () => {
     const methods = (await allServices()).flatMap((service) => service.methods);
     expect(methods.length).toBeGreaterThan(40);
     for (const method of methods) {
-      const peers = [TransactionPeers, SchemaPeers, BackupPeers, RestorePeers, SchedulePeers, QueuePeers, LinkPeers];
+      const peers = [TransactionPeers, SchemaPeers, BackupPeers, RestorePeers, RecoveryPeers, SchedulePeers, QueuePeers, LinkPeers];
       const isOfBrokers = [Raft, Controller, ...peers].some((service) => service === method.parent);
       const outcomes = [];
       for (const headers of [{}, { authorization: 'Cluster' }, { authorization: 'Cluster AAAA' }, ...(isOfBrokers ? [alice] : [])])

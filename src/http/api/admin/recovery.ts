@@ -27,7 +27,7 @@ export const recoveryPlan = v.strictObject({
     v.optional(v.strictObject({ ...candidate.entries, endOffset: s.offset, lastTerm: s.offset })),
     'The replica to recover from. Not set if there is none.',
   ),
-  loss: s.noted(s.strings, 'Sentences that describe what would be lost.'),
+  loss: s.noted(s.strings, 'Sentences that describe what would be lost. Without a survivor, they describe an empty restart.'),
   needless: s.noted(s.maybeString, 'Why the partition needs no recovery.'),
 });
 
@@ -66,12 +66,16 @@ export const recoveryEndpoints = [
     method: 'POST',
     path: '/api/recoveries',
     tag,
-    summary: 'Recover a partition from the survivor in a plan',
+    summary: 'Recover a partition from the survivor in a plan, or restart it empty',
     description: 'Records that the survivor lacks are lost permanently. Send the plan unchanged.',
     body: v.strictObject({
       plan: recoveryPlan,
       acceptDataLoss: v.literal(true),
-      force: s.noted(s.flag, 'Recover even if the plan says that no recovery is needed.'),
+      force: s.noted(
+        s.flag,
+        'Recover even if the plan says that no recovery is needed. With `empty`: restart even if the bucket cannot be read.',
+      ),
+      empty: s.noted(s.flag, 'Restart the partition without its records. Refused if any replica may still be usable.'),
       validateOnly: s.validateOnly,
     }),
     // JSON leaves out the fields that the SDK's type has as undefined.

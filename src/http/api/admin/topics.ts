@@ -27,7 +27,18 @@ const partitionInfo = v.object({
   leader: s.noted(s.maybeNumber, 'Not set if no leader is known.'),
   leaderEpoch: v.number(),
   replicas: s.noted(s.numbers, 'Broker ids, the preferred leader first.'),
-  recoveries: v.array(v.object({ generation: v.number(), brokerId: v.number(), endOffset: v.number(), atMs: v.number() })),
+  recoveries: v.array(
+    v.object({
+      generation: v.number(),
+      brokerId: v.number(),
+      endOffset: v.number(),
+      atMs: v.number(),
+      restart: s.noted(
+        v.optional(v.object({ startOffset: v.number(), knownEndOffset: v.number(), bucketEndOffset: v.number() })),
+        'Set if no replica survived, and the partition was restarted empty.',
+      ),
+    }),
+  ),
 });
 const topicInfo = v.object({ name: v.string(), topicId: v.string(), partitions: v.array(partitionInfo), configs: s.settings });
 

@@ -1,0 +1,161 @@
+/**
+ * Finds out what remains of a partition before it is restarted empty (docs/adr/0013): whether a replica is still usable, and which offsets
+ * were given out. The controller decides on the result (controller/partition-restart.ts).
+ */
+import { FlotillaError, sentenceOf } from '../../../base/errors.ts';
+import { type BrokerId, encodeGroupKey, type ReplicaId, type TopicId } from '../../../base/ids.ts';
+import { RemoteStorageError } from '../../../base/object-store.ts';
+import { checkLevel } from '../../../controller/operations.ts';
+import { findPartition } from '../../../controller/partition-recovery.ts';
+import { MAX_PLAUSIBLE_OFFSET, type RestartSurvey } from '../../../controller/partition-restart.ts';
+import type { RecoverPartition } from '../../../controller/types.ts';
+import type { CommittedOffset } from '../../../coordinator/group/state/image.ts';
+import { partitionKey } from '../../../coordinator/group/state/partition-key.ts';
+import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
+import { namedReplicas, type TopicImage } from '../../../metadata/image.ts';
+import type { BackupName } from '../../../metadata/restores.ts';
+import { UnprovenLogError } from '../../../raft/replica/unproven-log.ts';
+import { idOf, type PartitionId } from '../../backup/format.ts';
+import { listBackups } from '../../backup/stored.ts';
+import type { GroupCoordinators } from '../../groups/coordinators.ts';
+import { partitionFolder } from '../../remote/keys.ts';
+import { segmentsEndOffset } from '../../remote/segments-end.ts';
+import type { Sources } from '../../restore/sources.ts';
+import { type Call, type CallLimits, withCallTimeout } from '../call.ts';
+import type { BrokerContext } from '../context.ts';
+import type { ReplicaSource } from '../health/own-replicas.ts';
+
+/** One generation of a partition. */
+export interface SurveyedGroup {
+  readonly topicId: TopicId;
+  readonly partition: number;
+  readonly generation: number;
+}
+
+/** What one broker knows. */
+export type BrokerSurvey = Omit<RestartSurvey, 'bucketEndOffset'>;
+
+export interface SurveyContext {
+  readonly broker: BrokerContext;
+  readonly host: ReplicaSource;
+  readonly coordinators: GroupCoordinators;
+  readonly sources: Sources;
+  /** Runs {@link surveyThisBroker} on another broker. */
+  readonly surveyAt: (broker: BrokerId, group: SurveyedGroup, limits: CallLimits) => Promise<BrokerSurvey>;
+}
+
+const NOTHING_KNOWN: RestartSurvey = { knownEndOffset: 0, bucketEndOffset: 0, unusableReplicas: [], queueGroups: [] };
+
+/**
+ * Asks every live broker and the bucket. Errors: CLUSTER_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION, UNKNOWN_TOPIC_OR_PARTITION,
+ * UNKNOWN_TOPIC_ID, INVALID_REQUEST (the bucket cannot be read), BROKER_NOT_AVAILABLE, and those of a call to another broker.
+ */
+export async function surveyPartition(context: SurveyContext, call: Call, request: RecoverPartition): Promise<RestartSurvey> {
+  const { broker } = context;
+  broker.authorizer.require(call.caller, 'recover-partition');
+  const { image } = broker.metadata;
+  checkLevel(image, BALANCER_LEVEL);
+  const { topic, partition, what } = findPartition(image, request);
+  // The request is a retry, or its plan is out of date. The controller knows which, and restarts nothing in either case.
+  if (partition.groupGeneration > request.generation) return NOTHING_KNOWN;
+  const group = { topicId: topic.topicId, partition: partition.partition, generation: request.generation };
+  return withCallTimeout(broker, call, `surveying ${what}`, async (limits) => {
+    const live = [...image.brokers.values()].filter(({ fenced }) => !fenced);
+    const answers = await Promise.all(
+      live.map(({ brokerId }) =>
+        brokerId === broker.config.nodeId ? surveyThisBroker(context, group) : context.surveyAt(brokerId, group, limits),
+      ),
+    );
+    const bucketEndOffset = await bucketEndOffsetOf(context, topic, group.partition, limits.signal).catch((error: unknown) => {
+      if (!(error instanceof RemoteStorageError)) throw error;
+      if (request.force) return 0;
+      const advice = 'Try again when it is back, or add --force to restart without the offsets that only the bucket knows.';
+      throw new FlotillaError(
+        'INVALID_REQUEST',
+        `${what} was not restarted, because the bucket cannot be read. ${sentenceOf(error)} ${advice}`,
+      );
+    });
+    return {
+      knownEndOffset: Math.max(0, ...answers.map(({ knownEndOffset }) => knownEndOffset)),
+      bucketEndOffset,
+      unusableReplicas: answers.flatMap(({ unusableReplicas }) => unusableReplicas),
+      queueGroups: [...new Set(answers.flatMap(({ queueGroups }) => queueGroups))],
+    };
+  });
+}
+
+/**
+ * Reads the coordinators' followers too, because the broker that was lost may have taken the majority of a coordinator with it.
+ * Errors: BROKER_NOT_AVAILABLE if this broker's metadata has another generation of the partition.
+ */
+export async function surveyThisBroker(context: Omit<SurveyContext, 'surveyAt'>, group: SurveyedGroup): Promise<BrokerSurvey> {
+  const { broker, coordinators } = context;
+  const topic = broker.metadata.image.topics.get(group.topicId);
+  if (topic?.partitions[group.partition]?.groupGeneration !== group.generation)
+    throw new FlotillaError('BROKER_NOT_AVAILABLE', `Broker ${broker.config.nodeId} has other metadata of the partition. Try again.`);
+  const replica = unusableReplica(context, topic, group);
+  const key = partitionKey(group.topicId, group.partition);
+  let knownEndOffset = replica?.endOffset ?? 0;
+  const queueGroups: string[] = [];
+  for (const { image } of coordinators.all()) {
+    for (const { offsets, pending } of image.groups.values()) {
+      const pendingOffsets = (pending.get(key) ?? []).map(({ offset }) => offset);
+      for (const committed of [offsets.get(key), ...pendingOffsets]) knownEndOffset = Math.max(knownEndOffset, readTo(committed));
+    }
+    for (const { groupId, topics } of image.shareGroups?.values() ?? []) if (topics.includes(topic.name)) queueGroups.push(groupId);
+  }
+  return { knownEndOffset, unusableReplicas: replica === undefined ? [] : [replica.replicaId], queueGroups };
+}
+
+/** Returns the offset after the last record that a group has processed. */
+function readTo(committed: CommittedOffset | undefined): number {
+  if (committed === undefined) return 0;
+  const offset = Math.max(committed.offset, (committed.acknowledged.at(-1)?.last ?? -1) + 1);
+  return offset > MAX_PLAUSIBLE_OFFSET ? 0 : offset;
+}
+
+/**
+ * Returns this broker's replica if it has no entries, or if the partition cannot be recovered from it. Returns undefined for a replica that
+ * is still opening, because it may turn out to be intact.
+ */
+function unusableReplica(
+  { broker, host }: Pick<SurveyContext, 'broker' | 'host'>,
+  topic: TopicImage,
+  { topicId, partition, generation }: SurveyedGroup,
+): { readonly replicaId: ReplicaId; readonly endOffset: number } | undefined {
+  const group = encodeGroupKey({ topicId, partition, groupGeneration: generation });
+  const open = host.get(group);
+  if (open !== undefined) {
+    const { lastIndex, nextOffset, quarantined, onProbation } = open.describe();
+    const isUsable = lastIndex > 0 && quarantined === undefined && !onProbation;
+    return isUsable ? undefined : { replicaId: open.replicaId, endOffset: nextOffset };
+  }
+  const failure = broker.assignedReplicas.failureOf(group);
+  if (failure instanceof UnprovenLogError && (failure.end?.lastIndex ?? 0) > 0) return undefined;
+  const image = topic.partitions[partition];
+  const own = image && namedReplicas(image).findLast(({ brokerId }) => brokerId === broker.config.nodeId);
+  // The metadata remembers a failure across restarts, but only an attempt to open the replica shows whether its log can be read.
+  if (own === undefined || failure === undefined || !image?.failed.includes(own.replicaId)) return undefined;
+  return { replicaId: own.replicaId, endOffset: 0 };
+}
+
+/** Errors: those of Bucket. */
+async function bucketEndOffsetOf(context: SurveyContext, topic: TopicImage, partition: number, signal: AbortSignal): Promise<number> {
+  const { remote } = context.broker;
+  if (remote === undefined) return 0;
+  const { clusterId, buckets } = remote;
+  const { topicId, source } = topic;
+  const endIn = async (name: BackupName, id: PartitionId) => {
+    const { backup } = await context.sources.open(name, signal);
+    return backup.entries.get(idOf(id))?.nextOffset ?? 0;
+  };
+  const inSegments = await segmentsEndOffset(buckets.own, partitionFolder(clusterId, topicId, partition), signal);
+  const backupId = (await listBackups(buckets.own, clusterId, signal)).at(-1);
+  const inBackup = backupId === undefined ? 0 : await endIn({ origin: '', clusterId, backupId }, { topicId, partition });
+  if (source === undefined || inSegments > 0 || inBackup > 0) return Math.max(inSegments, inBackup);
+  // A restored topic began with the records of its backup, which may have expired since.
+  return endIn(source, { topicId: source.topicId, partition }).catch((error: unknown) => {
+    if (error instanceof RemoteStorageError && error.reason === 'missing') return 0;
+    throw error;
+  });
+}

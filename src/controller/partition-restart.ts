@@ -1,0 +1,111 @@
+/**
+ * Restarts a partition with an empty log, at an operator's request, after all its replicas are permanently lost (docs/adr/0013). The broker
+ * that took the request has surveyed the cluster first (broker/operations/cluster/restart-survey.ts). The new replica's broker writes the
+ * empty log (broker/restore/empty-log.ts).
+ */
+import { must } from '../base/assert.ts';
+import { FlotillaError } from '../base/errors.ts';
+import type { ReplicaId, TopicId } from '../base/ids.ts';
+import { SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../base/internal-topics.ts';
+import { type MetadataImage, namedReplicas, type PartitionImage, type TopicImage } from '../metadata/image.ts';
+import { isMirroring } from '../metadata/links.ts';
+import type { MetadataRecord } from '../metadata/records.ts';
+import { restartOffsetOf } from '../metadata/restarts.ts';
+import { checkGeneration, checkStuck, findPartition, TERM_MARGIN } from './partition-recovery.ts';
+import { type PlacementInput, place } from './topics.ts';
+import type { RecoverPartition } from './types.ts';
+
+/** What the live brokers and the bucket know of a partition that is to be restarted. */
+export interface RestartSurvey {
+  /** The offset after the highest one that a consumer group or an unusable replica has. */
+  readonly knownEndOffset: number;
+  /** The offset after the last record in the bucket's segments and backups. */
+  readonly bucketEndOffset: number;
+  /** The replicas on live brokers from which the partition cannot be recovered. */
+  readonly unusableReplicas: readonly ReplicaId[];
+  /** The queue groups that work on the topic. */
+  readonly queueGroups: readonly string[];
+}
+
+export interface RestartInput extends PlacementInput {
+  /** The current time in milliseconds since the epoch. */
+  readonly atMs: number;
+  /** Returns the end offset that the partition's leader last reported, if this controller has heard of one. */
+  readonly lastEndOffset: (topicId: TopicId, partition: number) => number | undefined;
+}
+
+/**
+ * A new log starts at a multiple of this number, and at least a tenth of it above the highest known offset. The gap covers the offsets
+ * that were given out since the leader's last report, and the round number shows an operator where the new records begin.
+ */
+const RESTART_STEP = 1_000_000_000;
+/** The registry continues its schema ids above the start of its log, and they have only 31 bits. */
+const SCHEMAS_RESTART_STEP = 1_000_000;
+/** No partition reaches this offset. A client may commit any number, which must not leave the new log without room. */
+export const MAX_PLAUSIBLE_OFFSET = 2 ** 50;
+
+/**
+ * Returns no records if the request was already carried out.
+ * Throws UNKNOWN_TOPIC_OR_PARTITION or UNKNOWN_TOPIC_ID. Throws INELIGIBLE_REPLICA if a replica may still be usable.
+ * Throws INVALID_REQUEST if the partition's generation differs from the one that the caller saw.
+ * Throws INVALID_REPLICATION_FACTOR or INVALID_PARTITIONS if no live broker can take a replica.
+ */
+export function restartPartitionRecords(
+  image: MetadataImage,
+  request: RecoverPartition,
+  survey: RestartSurvey,
+  { seed, limitsOf, atMs, lastEndOffset }: RestartInput,
+): MetadataRecord[] {
+  const { topic, partition, what } = findPartition(image, request);
+  const newest = partition.recoveries.at(-1);
+  if (newest?.restart !== undefined && newest.groupGeneration === request.generation + 1) return [];
+  checkGeneration(what, partition, request.generation);
+  checkStuck(image, what, partition);
+  checkNoneUsable(image, what, partition, survey.unusableReplicas);
+
+  const { topicId, name, configs } = topic;
+  const placement = place(image, { name, partitions: 1, replicas: 1, configs }, { seed, limitsOf });
+  const disk = must(placement.disks[must(placement.partitions[0]?.[0], 'a replica was placed')], 'the disk of a placed replica');
+
+  const { bucketEndOffset } = survey;
+  const knownEndOffset = Math.max(
+    survey.knownEndOffset,
+    bucketEndOffset,
+    lastEndOffset(topicId, partition.partition) ?? 0,
+    restartOffsetOf(partition),
+    ...partition.recoveries.map(({ endOffset }) => endOffset),
+  );
+  const queueGroups = isMirroring(topic) ? [] : [...new Set(survey.queueGroups)].sort();
+  return [
+    {
+      type: 'restartPartition',
+      topicId,
+      partition: partition.partition,
+      replicaId: placement.firstReplicaId as ReplicaId,
+      brokerId: disk.brokerId,
+      directoryId: disk.directoryId,
+      leaderEpoch: Math.max(partition.leaderEpoch, request.term) + TERM_MARGIN,
+      atMs,
+      restart: { startOffset: startOffsetFor(topic, knownEndOffset), knownEndOffset, bucketEndOffset, queueGroups },
+    },
+  ];
+}
+
+/** Every replica whose disk is online must have been found unusable. That also catches a broker that has returned since the survey. */
+function checkNoneUsable(image: MetadataImage, what: string, partition: PartitionImage, unusable: readonly ReplicaId[]): void {
+  for (const { replicaId, brokerId, directoryId } of namedReplicas(partition)) {
+    const broker = image.brokers.get(brokerId);
+    if (broker === undefined || broker.fenced || broker.directoryId !== directoryId || unusable.includes(replicaId)) continue;
+    throw new FlotillaError(
+      'INELIGIBLE_REPLICA',
+      `${what} cannot be restarted empty, because the replica on broker ${brokerId} may still be usable. Recover from it without --empty. If it never opens, stop that broker first.`,
+    );
+  }
+}
+
+function startOffsetFor(topic: TopicImage, knownEndOffset: number): number {
+  // A mirror copies its source again, and each record gets the offset that it had before. The log of transactions has no offsets.
+  if (isMirroring(topic) || topic.name === TRANSACTIONS_TOPIC) return 0;
+  const step = topic.name === SCHEMAS_TOPIC ? SCHEMAS_RESTART_STEP : RESTART_STEP;
+  return Math.ceil((knownEndOffset + step / 10) / step) * step;
+}

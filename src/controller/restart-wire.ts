@@ -1,0 +1,37 @@
+/** The fields of a RecoverPartition message that ask for an empty restart. */
+import { FlotillaError } from '../base/errors.ts';
+import type { ReplicaId } from '../base/ids.ts';
+import type { RecoverPartition as RecoverPartitionOnWire } from '../gen/flotilla/v1/admin_pb.ts';
+import { MAX_PLAUSIBLE_OFFSET, type RestartSurvey } from './partition-restart.ts';
+
+export function restartToWire(survey: RestartSurvey | undefined) {
+  if (survey === undefined) return {};
+  return {
+    empty: true,
+    survey: {
+      knownEndOffset: BigInt(survey.knownEndOffset),
+      bucketEndOffset: BigInt(survey.bucketEndOffset),
+      unusableReplicas: survey.unusableReplicas.map(BigInt),
+      queueGroups: [...survey.queueGroups],
+    },
+  };
+}
+
+/** A client's request has no survey. The broker that takes the request makes one. Throws INVALID_REQUEST. */
+export function restartFromWire({ empty, survey }: RecoverPartitionOnWire): { readonly empty?: RestartSurvey } {
+  if (!empty) return {};
+  return {
+    empty: {
+      knownEndOffset: offsetFromWire(survey?.knownEndOffset),
+      bucketEndOffset: offsetFromWire(survey?.bucketEndOffset),
+      unusableReplicas: (survey?.unusableReplicas ?? []).map((replicaId) => Number(replicaId) as ReplicaId),
+      queueGroups: survey?.queueGroups ?? [],
+    },
+  };
+}
+
+function offsetFromWire(offset = 0n): number {
+  // A partition that has restarted just below the limit has real offsets above it.
+  if (offset < 0n || offset > 2 * MAX_PLAUSIBLE_OFFSET) throw new FlotillaError('INVALID_REQUEST', `${offset} is not a valid offset.`);
+  return Number(offset);
+}
