@@ -20,6 +20,7 @@ import { Balancer, type BalancerSettings } from './balancer/balancer.ts';
 import { reportedLimits } from './balancer/capacity.ts';
 import { UsageReports } from './balancer/usage-reports.ts';
 import type { ValidateBrokerConfigs } from './broker-configs.ts';
+import { newTopicRecords } from './default-replicas.ts';
 import { laggingRecords } from './lagging.ts';
 import { rackMoves } from './leader-racks.ts';
 import { LeaderBalancer, settledBrokers, type TransferLeadership } from './leader-return.ts';
@@ -41,7 +42,7 @@ import {
   registrationRecords,
 } from './registrations.ts';
 import { BrokerSessions } from './sessions.ts';
-import { alterConfigs, createTopicRecord, findTopic, type LimitsOf, leaderRecords } from './topics.ts';
+import { alterConfigs, findTopic, type LimitsOf, leaderRecords } from './topics.ts';
 import type {
   AlterTopicConfigs,
   BrokerHeartbeat,
@@ -63,7 +64,8 @@ export interface ControllerSettings extends BalancerSettings {
   readonly leaderCheckIntervalMs: number;
   /** num.partitions and default.replication.factor, used when a request specifies 0. */
   readonly defaultPartitions: number;
-  readonly defaultReplicationFactor: number;
+  /** Undefined if it is not set. See default-replicas.ts. */
+  readonly defaultReplicationFactor: number | undefined;
 }
 
 export interface QuorumControllerOptions {
@@ -201,14 +203,16 @@ export class QuorumController implements Controller {
     const complete = {
       ...request,
       partitions: request.partitions === 0 ? settings.defaultPartitions : request.partitions,
-      replicas: request.replicas === 0 ? settings.defaultReplicationFactor : request.replicas,
     };
     checkPartitions(complete.partitions);
     validateTopicConfig(request.configs);
     const draw = { topicId: randomUuid(() => environment.uint32()) as TopicId, seed: environment.uint32() };
     const { response, index } = await this.#runtime.run((image) => {
-      const record = createTopicRecord(image, complete, { ...draw, limitsOf: reportedLimits(image, this.#reports) });
-      return { records: request.validateOnly ? [] : [record], response: collidingTopic(image, request.name) };
+      const records = newTopicRecords(image, complete, settings.defaultReplicationFactor, {
+        ...draw,
+        limitsOf: reportedLimits(image, this.#reports),
+      });
+      return { records: request.validateOnly ? [] : records, response: collidingTopic(image, request.name) };
     }, signal);
     if (response !== undefined) {
       const advice = "Topic names that differ only by '.' and '_' collide in metrics.";

@@ -265,6 +265,10 @@ class ImageBuilder {
         this.#changeReplicas(record.topicId, record.partition, (partition) => restarted(partition, record));
         this.#led(record.topicId, record.partition);
         return;
+      case 'owedReplicas':
+        for (const { partition } of this.#topic(record.topicId).partitions)
+          this.#changeReplicas(record.topicId, partition, (current) => ({ ...current, owedReplicas: record.count }));
+        return;
       case 'laggingReplicas':
         for (const { partition, brokers } of record.lists) {
           const current = this.#partition(record.topicId, partition);

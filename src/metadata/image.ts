@@ -148,7 +148,7 @@ export interface PartitionImage {
   readonly groupGeneration: number;
   /** The most recent recoveries, newest last, at most {@link MAX_RECOVERIES}. */
   readonly recoveries: readonly PartitionRecovery[];
-  /** The number of replicas still to be added in place of those that the last recovery gave up. */
+  /** The number of replicas still to be added: those that the last recovery gave up, or that a new topic had no broker for. */
   readonly owedReplicas: number;
   /** The voters as last reported, preferred leader first. The partition's own Raft log is the authority on voters. */
   readonly replicas: readonly ReplicaAssignment[];

@@ -55,6 +55,8 @@
  *   55    addCopiedAcl         From feature level 16. See security-records.ts.
  *   56 and 57                  From feature level 17: pinned partitions, and the reasons for moves (see placements.ts)
  *   58    restartPartition     From feature level 17. See restarts.ts.
+ *   59    owedReplicas         uuid topicId, varint count. From feature level 17, follows createTopic if each partition is to get this
+ *                              many more replicas as soon as there are brokers for them.
  *
  * `replicas` is: varint count, for each: varint replicaId, varint brokerId, uuid directoryId.
  *
@@ -126,6 +128,7 @@ export type MetadataRecord =
   | QuorumRecoveredRecord
   | RecoverPartitionRecord
   | RestartPartitionRecord
+  | { readonly type: 'owedReplicas'; readonly topicId: TopicId; readonly count: number }
   | TopicSourceRecord
   | RestoresRecord
   | LinkRecord
@@ -396,6 +399,11 @@ const bodies: BodyCodecs<MetadataRecord> = {
       lastTerm: r.varint(),
       atMs: r.varint(),
     }),
+  },
+  owedReplicas: {
+    number: 59,
+    write: (w, r) => w.uuid(r.topicId).varint(r.count),
+    read: (r) => ({ type: 'owedReplicas', topicId: r.uuid() as TopicId, count: r.varint() }),
   },
   clusterSeparated: {
     number: 26,

@@ -232,7 +232,9 @@ describe('after an empty restart', () => {
 
   test('running consumers are told of the loss, or continue with the first new record', async () => {
     await start([4]);
-    const consumers = [undefined, 'end' as const].map((onOutOfRange) => world.client.consumer({ topics: ['t'], from: 'beginning', onOutOfRange }));
+    const consumers = [undefined, 'end' as const].map((onOutOfRange) =>
+      world.client.consumer({ topics: ['t'], from: 'beginning', onOutOfRange }),
+    );
     const [strict, lenient] = consumers.map((consumer) => consumer[Symbol.asyncIterator]());
     for (const records of [strict!, lenient!]) for (let count = 0; count < 3; count++) await world.settle(records.next());
     await lose(4);
@@ -298,7 +300,9 @@ describe('a restarted partition of an internal topic', () => {
     const { groups } = world.client.admin;
     expect(await world.settle(groups.lag('others'))).toMatchObject([{ committed: 1 }]);
     await expect(world.settle(groups.lag('readers'))).rejects.toMatchObject({ code: 'GROUP_ID_NOT_FOUND' });
-    const commits = await world.settle(Array.fromAsync(world.client.consumer({ topics: [OFFSETS_TOPIC], from: 'beginning', until: 'end' })));
+    const commits = await world.settle(
+      Array.fromAsync(world.client.consumer({ topics: [OFFSETS_TOPIC], from: 'beginning', until: 'end' })),
+    );
     expect(commits[0]?.offset).toBeGreaterThanOrEqual(START);
   });
 

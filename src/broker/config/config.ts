@@ -123,7 +123,8 @@ export interface BrokerConfig {
   /** The most partition replicas that this broker accepts. */
   readonly maxReplicas: number;
   readonly numPartitions: number;
-  readonly defaultReplicationFactor: number;
+  /** Undefined if it is not set. See controller/default-replicas.ts. */
+  readonly defaultReplicationFactor: number | undefined;
   /** Whether a topic is created when a Kafka client first uses it. */
   readonly autoCreateTopics: boolean;
   readonly requestTimeoutMs: number;
@@ -338,6 +339,7 @@ class Values {
   }
 
   readonly number = (key: BrokerKey) => required(key, this.#values.get(key)) as number;
+  readonly optionalNumber = (key: BrokerKey) => this.#values.get(key) as number | undefined;
   readonly text = (key: BrokerKey) => this.#values.get(key) as string | undefined;
   readonly list = (key: BrokerKey) => (this.#values.get(key) as readonly string[] | undefined) ?? [];
 
@@ -385,7 +387,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[], budgetS
       balancer: balancerConfig(values),
       maxReplicas: number('flotilla.broker.replicas.max'),
       numPartitions: number('num.partitions'),
-      defaultReplicationFactor: number('default.replication.factor'),
+      defaultReplicationFactor: values.optionalNumber('default.replication.factor'),
       autoCreateTopics: text('auto.create.topics.enable') === 'true',
       logLevel: text('flotilla.log.level') as LogLevel,
       leaderRebalance: text('auto.leader.rebalance.enable') === 'true',

@@ -144,11 +144,11 @@ export const brokerKeys = [
   {
     key: 'default.replication.factor',
     type: 'int',
-    default: '1',
+    default: undefined,
     min: 1,
     max: MAX_REPLICAS,
     dynamic: true,
-    doc: 'Default number of replicas per partition for a new topic.',
+    doc: 'Default number of replicas per partition for a new topic. If not set, it is 3, or the number of machines if that is less. It is 1 in a cluster that was formed below feature level 17.',
   },
   {
     key: 'auto.create.topics.enable',

@@ -12,7 +12,11 @@ export function defineTopic(program: Command, choose: Choose): void {
     .argument('<name>', 'Topic name')
     .description('Creates a topic')
     .option('--partitions <n>', 'Number of partitions (default: the brokers’ num.partitions)', value.integer(1, 2 ** 31 - 1))
-    .option('--replicas <n>', 'Number of replicas (default: the brokers’ default.replication.factor)', value.integer(1, 2 ** 15 - 1))
+    .option(
+      '--replicas <n>',
+      'Number of replicas (default: the brokers’ default.replication.factor, usually 3)',
+      value.integer(1, 2 ** 15 - 1),
+    )
     .option('--config <key=value>', 'Sets a topic configuration key; can be repeated', value.keyValue)
     .option('--if-not-exists', 'Succeeds if the topic already exists, whatever its configuration')
     .addHelpText(

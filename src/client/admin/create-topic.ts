@@ -17,7 +17,7 @@ export interface TopicSpec {
   readonly name: string;
   /** Default: the cluster's num.partitions. */
   readonly partitions?: number | undefined;
-  /** Default: the cluster's default.replication.factor. */
+  /** Default: the cluster's default.replication.factor, which is usually 3, or the number of machines if that is less. */
   readonly replicas?: number | undefined;
   /** Kafka's topic configuration keys, such as `retention.ms`. */
   readonly configs?: Readonly<{ [key: string]: string }> | undefined;

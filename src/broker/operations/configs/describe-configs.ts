@@ -5,6 +5,7 @@
 import { must } from '../../../base/assert.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { BrokerId } from '../../../base/ids.ts';
+import { defaultReplicationFactor } from '../../../controller/default-replicas.ts';
 import type { MetadataImage, TopicImage } from '../../../metadata/image.ts';
 import { subscriptionKeys } from '../../config/client-metrics.ts';
 import { type BrokerConfig, topicRows } from '../../config/config.ts';
@@ -59,10 +60,24 @@ export async function describeConfigs(
     case 'client-metrics':
       return subscriptionConfigs(metadata.image.metricsSubscriptions.get(of.name) ?? new Map<string, string>());
     case 'cluster':
-      return clusterConfigs(set.get(undefined) ?? new Map<string, string>());
+      return withDefaultReplicas(clusterConfigs(set.get(undefined) ?? new Map<string, string>()), metadata.image);
     case 'broker':
-      return of.brokerId === config.nodeId ? brokerConfigs(dynamic, set) : describeElsewhere(cluster, call, of.brokerId);
+      return of.brokerId === config.nodeId
+        ? withDefaultReplicas(brokerConfigs(dynamic, set), metadata.image)
+        : describeElsewhere(cluster, call, of.brokerId);
   }
+}
+
+/** The default of default.replication.factor depends on the cluster, so the table of settings does not have it. */
+function withDefaultReplicas(settings: readonly DescribedSetting[], image: MetadataImage): readonly DescribedSetting[] {
+  return settings.map((setting) => {
+    const { key, source, synonyms } = setting;
+    if (key !== 'default.replication.factor') return setting;
+    const plainValue = String(defaultReplicationFactor(image, undefined));
+    const stated = synonyms.filter((synonym) => synonym.source !== 'default');
+    const described = { ...setting, synonyms: [...stated, { key, plainValue, source: 'default' } as const] };
+    return source === 'default' ? { ...described, value: plainValue, plainValue } : described;
+  });
 }
 
 async function describeElsewhere({ broker, others }: ClusterContext, call: Call, brokerId: BrokerId): Promise<readonly DescribedSetting[]> {

@@ -1,6 +1,7 @@
-/** How many replicas a new mirror gets. The default of a cluster is often 1, and a move must not cost a topic its copies. */
+/** How many replicas a new mirror gets. The default of a cluster may be 1, and a move must not cost a topic its copies. */
 import { byMachine } from '../../../base/failure-domains.ts';
 import type { LinkFinding } from '../../../contracts/links.ts';
+import { defaultReplicationFactor } from '../../../controller/default-replicas.ts';
 import { acceptsReplicas } from '../../../metadata/image.ts';
 import type { SourceTopic } from '../../links/source.ts';
 import { finding, findingAbout } from './findings.ts';
@@ -8,14 +9,14 @@ import type { SyncRound } from './sync.ts';
 
 /** Two replicas survive a failure in Kafka. Raft needs three for that. */
 export function replicasFor(round: SyncRound, original: SourceTopic): number {
-  const { context, settings } = round;
+  const { settings } = round;
   const wanted = replicasOf(original) === 2 ? 3 : replicasOf(original);
-  return settings.replicas ?? Math.max(context.broker.config.defaultReplicationFactor, Math.min(wanted, machinesOf(round)));
+  return settings.replicas ?? Math.max(defaultOf(round), Math.min(wanted, machinesOf(round)));
 }
 
 export function replicaFindings(round: SyncRound, topics: readonly SourceTopic[]): LinkFinding[] {
   const machines = machinesOf(round);
-  const needed = round.settings.replicas ?? round.context.broker.config.defaultReplicationFactor;
+  const needed = round.settings.replicas ?? defaultOf(round);
   const where = (holds: (topic: SourceTopic) => boolean) => topics.filter(holds).map(({ name }) => name);
   const withTwo = where((topic) => replicasOf(topic) === 2);
   const withFewer = where((topic) => replicasFor(round, topic) < replicasOf(topic));
@@ -27,6 +28,10 @@ export function replicaFindings(round: SyncRound, topics: readonly SourceTopic[]
     ...findingAbout(withTwo, 'warning', 'two-replicas', two),
     ...findingAbout(withFewer, 'warning', 'fewer-replicas', fewer),
   ];
+}
+
+function defaultOf({ context: { broker } }: SyncRound): number {
+  return defaultReplicationFactor(broker.metadata.image, broker.config.defaultReplicationFactor);
 }
 
 function replicasOf({ partitions }: SourceTopic): number {

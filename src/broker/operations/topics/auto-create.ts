@@ -17,7 +17,7 @@ const CREATE_WAIT_MS = 1_000;
  *
  * Resolves within about a second. Errors per topic: LEADER_NOT_AVAILABLE (still being created, so ask again), UNKNOWN_TOPIC_OR_PARTITION
  * (it will not be created), TOPIC_AUTHORIZATION_FAILED (the caller may not describe or create it), INVALID_TOPIC_EXCEPTION, and
- * INVALID_REPLICATION_FACTOR if fewer brokers are live than default.replication.factor.
+ * INVALID_REPLICATION_FACTOR if too few brokers are live for the default number of replicas.
  */
 export function autoCreateTopics(context: ControllerContext, call: Call, names: readonly string[]): Promise<readonly NamedTopic[]> {
   return Promise.all(names.map((name) => getOrCreate(context, call, name)));

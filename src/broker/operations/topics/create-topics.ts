@@ -3,6 +3,7 @@ import { must } from '../../../base/assert.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { type BrokerId, randomUuid, type TopicId } from '../../../base/ids.ts';
 import { isInternal } from '../../../base/internal-topics.ts';
+import { defaultReplicationFactor } from '../../../controller/default-replicas.ts';
 import type { PlacePartitions } from '../../../controller/types.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
 import { validateTopicConfig } from '../../config/config.ts';
@@ -70,13 +71,14 @@ async function createOne(context: SettingsContext, call: Call, topic: TopicToCre
   const { topicId, image } = await (topic.assignments.length > 0
     ? placeTopic(context, call, topic, configs, validateOnly)
     : placedByCluster(context, call, topic, configs, validateOnly));
-  const { numPartitions, defaultReplicationFactor } = broker.config;
+  const { numPartitions } = broker.config;
+  const defaultReplicas = defaultReplicationFactor(broker.metadata.image, broker.config.defaultReplicationFactor);
   const [first] = topic.assignments;
   const seesConfigs = broker.authorizer.allows(call.caller, 'describe-topic-configs', topic.name);
   return {
     topicId,
     partitions: image?.partitions.length ?? (topic.assignments.length || orDefault(topic.partitions, numPartitions)),
-    replicas: image?.partitions[0]?.replicas.length ?? first?.brokers.length ?? orDefault(topic.replicas, defaultReplicationFactor),
+    replicas: image?.partitions[0]?.replicas.length ?? first?.brokers.length ?? orDefault(topic.replicas, defaultReplicas),
     configs: seesConfigs ? topicConfigs(image?.configs ?? configs, dynamic, broker.metadata.image.brokerConfigs) : undefined,
   };
 }

@@ -2,12 +2,15 @@
 
 import { FlotillaError } from '../../../base/errors.ts';
 import type { TopicId } from '../../../base/ids.ts';
+import { unregisteredVoters } from '../../../controller/default-replicas.ts';
 import { collidingTopic } from '../../../controller/policy.ts';
 import type { AlterTopicConfigs, CreateTopic } from '../../../controller/types.ts';
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/image.ts';
 import type { Target } from '../../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../../access/caller.ts';
 import { validateTopicConfig } from '../../config/config.ts';
+import { within } from '../../time/deadline.ts';
+import { until } from '../../time/image-wait.ts';
 import type { Call } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
 import { type ControllerContext, decide } from '../decisions.ts';
@@ -37,10 +40,28 @@ export async function createTopic(context: ControllerContext, call: Call, topic:
     what: `creating topic ${name}`,
     validateOnly,
     partitions: topic.partitions > 0 ? topic.partitions : context.broker.config.numPartitions,
-    send: (controller, signal) => controller.createTopic(topic, signal),
+    send: async (controller, signal) => {
+      if (topic.replicas === 0 && !call.forwarded) await awaitVoters(context.broker, signal);
+      return controller.createTopic(topic, signal);
+    },
     isApplied: (image, { topicId }) => hasLeaders(image, topicId),
   });
   return { ...created, known: validateOnly || call.forwarded ? undefined : topicNamed(context.broker, name) };
+}
+
+/** How long a topic with the default number of replicas waits for the brokers of a cluster that is still forming. */
+const FORMING_WAIT_MS = 3_000;
+
+/** The voters of a new cluster register within moments of each other, and only then does the controller know their machines. */
+async function awaitVoters({ config, metadata, environment }: BrokerContext, signal: AbortSignal): Promise<void> {
+  const isFormed = (image: MetadataImage) => image.formedAtLevel === undefined || unregisteredVoters(image).length === 0;
+  if (config.defaultReplicationFactor !== undefined || isFormed(metadata.image)) return;
+  try {
+    await within(environment, FORMING_WAIT_MS, signal, 'waiting for brokers', (limit) => until(metadata, isFormed, limit));
+  } catch (error) {
+    // The controller decides what a voter that stays away means for the topic.
+    if (signal.aborted) throw error;
+  }
 }
 
 /**
