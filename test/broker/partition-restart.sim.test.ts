@@ -2,6 +2,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../src/base/internal-topics.ts';
 import { OffsetOutOfRangeError } from '../../src/client/consumer/fetcher.ts';
 import type { ConsumerOptions } from '../../src/client/consumer/options.ts';
+import type { ConsumerRecord } from '../../src/client/index.ts';
 import { MembersWorld } from './members-world.ts';
 import { textOf } from './sim-world.ts';
 
@@ -37,9 +38,14 @@ async function send(...values: string[]): Promise<number[]> {
   return sent.map(({ offset }) => offset);
 }
 
+async function readRecords(options: Partial<ConsumerOptions>): Promise<ConsumerRecord[]> {
+  const records: ConsumerRecord[] = [];
+  for await (const record of world.client.consumer({ topics: ['t'], from: 'beginning', until: 'end', ...options })) records.push(record);
+  return records;
+}
+
 async function read(options: Partial<ConsumerOptions> = {}): Promise<string[]> {
-  const consumer = world.client.consumer({ topics: ['t'], from: 'beginning', until: 'end', ...options });
-  return (await world.settle(Array.fromAsync(consumer))).map(textOf);
+  return (await world.settle(readRecords(options))).map(textOf);
 }
 
 async function until(isDone: () => Promise<boolean>): Promise<void> {
@@ -284,7 +290,7 @@ describe('after an empty restart', () => {
     await restartEmpty();
     await send('d');
     const queue = join();
-    expect(textOf((await world.settle(queue[Symbol.asyncIterator]().next())).value)).toBe('d');
+    expect(textOf((await world.settle(queue[Symbol.asyncIterator]().next())).value!)).toBe('d');
     await world.settle(queue.close());
   });
 });
@@ -300,9 +306,7 @@ describe('a restarted partition of an internal topic', () => {
     const { groups } = world.client.admin;
     expect(await world.settle(groups.lag('others'))).toMatchObject([{ committed: 1 }]);
     await expect(world.settle(groups.lag('readers'))).rejects.toMatchObject({ code: 'GROUP_ID_NOT_FOUND' });
-    const commits = await world.settle(
-      Array.fromAsync(world.client.consumer({ topics: [OFFSETS_TOPIC], from: 'beginning', until: 'end' })),
-    );
+    const commits = await world.settle(readRecords({ topics: [OFFSETS_TOPIC] }));
     expect(commits[0]?.offset).toBeGreaterThanOrEqual(START);
   });
 

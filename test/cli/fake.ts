@@ -483,7 +483,11 @@ export class FakeCluster {
       planRecoveries: async function* (this: FakeCluster) {
         yield* this.plans.filter(({ needless }) => needless === undefined);
       }.bind(this),
-      recoverPartition: async ({ group, survivor, needless }, { force }) => {
+      recoverPartition: async ({ group, survivor, needless }, { force, empty }) => {
+        if (empty && survivor === undefined) {
+          const restart = { startOffset: 1_000_000_000, knownEndOffset: 42, bucketEndOffset: 30 };
+          return void this.recovered.set(group, [{ generation: 1, brokerId: 3, endOffset: 0, atMs: 1_790_000_000_000, restart }]);
+        }
         if (needless !== undefined && !force) throw new FlotillaError('INELIGIBLE_REPLICA', `${group} needs no recovery: ${needless}`);
         if (survivor === undefined) throw new FlotillaError('INELIGIBLE_REPLICA', `${group} can't be recovered`);
         const { brokerId, endOffset } = survivor;

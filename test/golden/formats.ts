@@ -69,6 +69,7 @@ import { offsetsLogFormats } from './offsets-log.ts';
 import { placementFormats } from './placements.ts';
 import { fenceFormats } from './queue-fences.ts';
 import { queueFormats } from './queues.ts';
+import { restartFormats } from './restarts.ts';
 import { restoreFormats } from './restores.ts';
 import { scheduleFormats } from './schedules.ts';
 import { SHARED_FILES } from './shared-files.ts';
@@ -201,6 +202,7 @@ export const formats: readonly Format[] = [
   ...restoreFormats,
   ...clientMetricsFormats,
   ...placementFormats,
+  ...restartFormats,
   ...linkFormats,
   ...linkMarkFormats,
   ...queueFormats,

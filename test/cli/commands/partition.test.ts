@@ -93,6 +93,32 @@ describe('partition recover', () => {
     expect((await flotilla([...recover, '--yes', '--force', '--from', '1'], { cluster: fake })).code).toBe(0);
   });
 
+  it('names --empty if no replica is left, and restarts the partition with it', async () => {
+    const fake = cluster(planOf(0, { survivor: undefined, loss: ['all its records will be lost'] }));
+    const refused = await flotilla([...recover, '--yes'], { cluster: fake });
+    expect(refused).toMatchObject({ code: 1, out: expect.stringContaining('only --empty can restart it') });
+    const unconfirmed = await flotilla([...recover, '--empty'], { cluster: fake, stdin: 'no\n' });
+    expect(unconfirmed.out).toMatch(/orders\/0 would be restarted empty\n- all its records will be lost\n$/);
+    expect(unconfirmed.err).toContain('Restarting orders/0 empty permanently discards all records.');
+    expect(fake.recovered.size).toBe(0);
+
+    const offsets =
+      'its last known offset was 41; new records begin at offset 1000000000; the bucket still has records up to offset 29, which consumers cannot read';
+    const done = await flotilla([...recover, '--empty', '--yes'], { cluster: fake });
+    expect(done).toMatchObject({
+      code: 0,
+      out: expect.stringContaining(`orders/0: restarted empty on broker 3; all its records are lost, and ${offsets}`),
+    });
+    expect((await flotilla(['topic', 'describe', 'orders'], { cluster: fake })).out).toContain(offsets);
+  });
+
+  it('names --empty below a long list too, and does not take it with --from', async () => {
+    const fake = cluster(...[0, 1, 2, 3].map((partition) => planOf(partition, { survivor: undefined })));
+    const shown = await flotilla(['partition', 'recover', '--all-offline', '--dry-run'], { cluster: fake });
+    expect(shown.out).toContain('No replica is left of 4 partitions. Only --empty can');
+    expect((await flotilla([...recover, '--empty', '--from', '1'], { cluster: fake })).code).toBe(2);
+  });
+
   it('requires either a partition or --all-offline, but not both', async () => {
     expect((await flotilla(['partition', 'recover'])).code).toBe(2);
     expect((await flotilla([...recover, '--all-offline'])).code).toBe(2);
