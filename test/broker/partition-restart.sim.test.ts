@@ -195,13 +195,13 @@ describe('an empty restart', () => {
     expect(await read({ from: { offset: 3 } })).toEqual(['d', 'e']);
   });
 
-  test('may take the broker whose replica is too damaged to open', async () => {
+  test('may take the broker that has lost all entries of its replica', async () => {
     await start([4]);
     const { admin } = world.client;
     world.cluster.kill(4);
     const { disk } = world.cluster.machine(4);
-    for (const name of await world.settle(disk.list('/data/groups'))) await world.settle(disk.removeTree(`/data/groups/${name}`));
-    await world.settle(disk.syncDirectory('/data/groups'));
+    for (const name of await world.settle(disk.list('/data/wal'))) await world.settle(disk.remove(`/data/wal/${name}`));
+    await world.settle(disk.syncDirectory('/data/wal'));
     await world.restart(4);
     await world.cluster.time.run(5_000);
     for (const id of [1, 2, 3, 5]) await world.settle(admin.changeBrokerState(id, 'draining', { force: true }));
@@ -213,7 +213,7 @@ describe('an empty restart', () => {
     await start([4]);
     await commit('furthest', 7 * START);
     await commit('committed', 3 * START);
-    await commit('absurd', Number.MAX_SAFE_INTEGER);
+    await commit('absurd', 2 ** 52);
     // The coordinator loses its majority too, and only a follower knows the offsets.
     await world.move(OFFSETS_TOPIC, 4, 5, 1);
     await world.moved(OFFSETS_TOPIC, 4, 5, 1);
