@@ -13,19 +13,7 @@ import type { MetadataRecord } from '../metadata/records.ts';
 import { restartOffsetOf } from '../metadata/restarts.ts';
 import { checkGeneration, checkStuck, findPartition, TERM_MARGIN } from './partition-recovery.ts';
 import { type PlacementInput, place } from './topics.ts';
-import type { RecoverPartition } from './types.ts';
-
-/** What the live brokers and the bucket know of a partition that is to be restarted. */
-export interface RestartSurvey {
-  /** The offset after the highest one that a consumer group or an unusable replica has. */
-  readonly knownEndOffset: number;
-  /** The offset after the last record in the bucket's segments and backups. */
-  readonly bucketEndOffset: number;
-  /** The replicas on live brokers from which the partition cannot be recovered. */
-  readonly unusableReplicas: readonly ReplicaId[];
-  /** The queue groups that work on the topic. */
-  readonly queueGroups: readonly string[];
-}
+import type { RecoverPartition, RestartSurvey } from './types.ts';
 
 export interface RestartInput extends PlacementInput {
   /** The current time in milliseconds since the epoch. */

@@ -2,7 +2,8 @@
 import { FlotillaError } from '../base/errors.ts';
 import type { ReplicaId } from '../base/ids.ts';
 import type { RecoverPartition as RecoverPartitionOnWire } from '../gen/flotilla/v1/admin_pb.ts';
-import { MAX_PLAUSIBLE_OFFSET, type RestartSurvey } from './partition-restart.ts';
+import { MAX_PLAUSIBLE_OFFSET } from './partition-restart.ts';
+import type { RestartSurvey } from './types.ts';
 
 export function restartToWire(survey: RestartSurvey | undefined) {
   if (survey === undefined) return {};

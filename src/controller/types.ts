@@ -7,7 +7,6 @@ import type { BrokerState, ProcessRoles, ReplicaAssignment } from '../metadata/i
 import type { SchemaIdsRecord } from '../metadata/schema-ids.ts';
 import type { SecurityRecord } from '../metadata/security-records.ts';
 import type { Owner } from '../security/owner.ts';
-import type { RestartSurvey } from './partition-restart.ts';
 import type { QuorumStatus } from './quorum-status.ts';
 
 export interface Controller {
@@ -145,6 +144,18 @@ export interface RecoverPartition {
   readonly force: boolean;
   /** Set if there is no survivor, and the partition is to restart with an empty log. See partition-restart.ts. */
   readonly empty?: RestartSurvey;
+}
+
+/** What the live brokers and the bucket know of a partition that is to be restarted. */
+export interface RestartSurvey {
+  /** The offset after the highest one that a consumer group or an unusable replica has. */
+  readonly knownEndOffset: number;
+  /** The offset after the last record in the bucket's segments and backups. */
+  readonly bucketEndOffset: number;
+  /** The replicas on live brokers from which the partition cannot be recovered. */
+  readonly unusableReplicas: readonly ReplicaId[];
+  /** The queue groups that work on the topic. */
+  readonly queueGroups: readonly string[];
 }
 
 /** An atomic change to a broker's settings. */

@@ -36,7 +36,7 @@ test('a Kafka consumer at an old offset is neither reset nor taken back, and get
   // Until there are records, an empty batch moves the consumer to the end, and its lag to 0.
   const idle = await orders.fetch(12, 2);
   expect(idle).toMatchObject({ errorCode: 0, logStartOffset: START });
-  const { baseOffset, lastOffsetDelta } = readBatchHeader(idle.records as unknown as Uint8Array);
+  const { baseOffset, lastOffsetDelta } = readBatchHeader(idle.records![0]!);
   expect(baseOffset + lastOffsetDelta + 1).toBe(START);
   await world.send(topic, 'd');
   expect(valuesOf((await orders.fetch(12, 2)).records)).toEqual(['d']);

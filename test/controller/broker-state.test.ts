@@ -90,7 +90,7 @@ describe('a request to decommission broker 1', () => {
       'most replicas are down',
       three,
       [brokerRecord(6), ...down(2, 3)],
-      'INELIGIBLE_REPLICA: Cannot move topic-1-0: most of the replicas are lost or on brokers that are down. Start those brokers first.',
+      'INELIGIBLE_REPLICA: Cannot move topic-1-0: most of the replicas are lost or on brokers that are down. Start those brokers first. If they are lost for good, run flotilla partition recover, with --empty where no replica is left.',
     ],
   ])('when %s', (_where, partitions, before, answer) => {
     expect(said('decommissioning', partitions, before)).toBe(answer);

@@ -1,7 +1,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { BrokerId, ReplicaId } from '../../src/base/ids.ts';
 import { type OperationInput, operationRecords } from '../../src/controller/operations.ts';
-import type { RestartSurvey } from '../../src/controller/partition-restart.ts';
+import type { RestartSurvey } from '../../src/controller/types.ts';
 import { BALANCER_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { Quorum, topic, topicId } from './quorum.ts';
 

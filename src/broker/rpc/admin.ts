@@ -4,8 +4,7 @@ import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, topicIdToBytes } from '../../base/ids.ts';
 import { NO_TOPIC } from '../../base/internal-topics.ts';
-import type { RestartSurvey } from '../../controller/partition-restart.ts';
-import type { RecoverPartition } from '../../controller/types.ts';
+import type { RecoverPartition, RestartSurvey } from '../../controller/types.ts';
 import { configsFromWire, operationFromWire, optionalTopicIdFromBytes } from '../../controller/wire.ts';
 import {
   Admin,

@@ -53,9 +53,8 @@ export async function recoverPartitions(session: Session, names: readonly string
   if (failed > 0) throw new Failure(`${count(failed, 'partition')} ${failed === 1 ? 'was' : 'were'} not recovered.`);
 }
 
-/** A replica without any entry is no reason to keep the partition's offsets. */
-function canRestart({ survivor, needless }: RecoveryPlan): boolean {
-  return needless === undefined && (survivor === undefined || survivor.lastIndex === 0);
+function canRestart({ lossIfEmpty }: RecoveryPlan): boolean {
+  return lossIfEmpty !== undefined;
 }
 
 function plansFor(admin: Admin, names: readonly string[], from: number | undefined, call: Call): Promise<RecoveryPlan[]> {
@@ -99,10 +98,11 @@ async function show(session: Session, plans: readonly RecoveryPlan[], empty: boo
     return;
   }
   for (const plan of plans) {
-    const { replicas, survivor, loss } = plan;
+    const { replicas, survivor, loss, lossIfEmpty = [] } = plan;
     await session.out.line(table(['BROKER', 'LOG', 'ENDS AT OFFSET', 'LAST TERM', 'PROBLEM'], replicas.map(rowOf), session.colour));
     await session.out.line(outlookText(plan, empty));
-    if (empty ? canRestart(plan) : survivor !== undefined) for (const each of loss) await session.out.line(`- ${each}`);
+    const lossOfRecovery = survivor === undefined ? [] : loss;
+    for (const each of empty ? lossIfEmpty : lossOfRecovery) await session.out.line(`- ${each}`);
   }
 }
 
@@ -112,7 +112,7 @@ async function showRestarts(session: Session, plans: readonly RecoveryPlan[], em
   const partitions = count(plans.length, 'partition');
   if (!empty) return void (await session.out.line(`No replica is left of ${partitions}. Only --empty can restart such a partition.`));
   await session.out.line(`${partitions} would be restarted empty. For each partition to which it applies:`);
-  for (const each of new Set(plans.flatMap(({ loss }) => loss))) await session.out.line(`- ${each}`);
+  for (const each of new Set(plans.flatMap(({ lossIfEmpty = [] }) => lossIfEmpty))) await session.out.line(`- ${each}`);
 }
 
 function outlookText(plan: RecoveryPlan, empty: boolean): string {

@@ -72,8 +72,10 @@ export interface RecoveryPlan {
   readonly replicas: readonly RecoveryCandidate[];
   /** The replica from which the partition would continue. Undefined if no available replica is usable. */
   readonly survivor: (RecoveryCandidate & { readonly endOffset: number; readonly lastTerm: number }) | undefined;
-  /** Sentences that describe what will or may be lost. Without a survivor, they describe an empty restart. */
+  /** Sentences that describe what will or may be lost. */
   readonly loss: readonly string[];
+  /** Sentences that describe what an empty restart would lose. Only set if no available replica has any entry. */
+  readonly lossIfEmpty?: readonly string[] | undefined;
   /**
    * Why no recovery is needed: the partition has a leader, or enough replicas to elect one. Recovery then requires `force`. Undefined if
    * the partition is waiting for missing replicas.
@@ -109,8 +111,15 @@ export function planFor(group: RaftGroupDescription, from?: number): RecoveryPla
   const best = replicas.find(({ brokerId, endOffset }) => endOffset !== undefined && (from ?? brokerId) === brokerId);
   const { endOffset, lastTerm } = best ?? {};
   const survivor = best === undefined || endOffset === undefined || lastTerm === undefined ? undefined : { ...best, endOffset, lastTerm };
-  const loss = survivor === undefined ? lossOfRestart(topic, partition) : lossOf(survivor, replicas);
-  return { group: name, topic, topicId, partition, generation, term, replicas, survivor, loss, needless: unnecessaryReason(group) };
+  const loss = survivor === undefined ? [] : lossOf(survivor, replicas);
+  const needless = unnecessaryReason(group);
+  const restart = canRestartEmpty({ survivor, needless }) && { lossIfEmpty: lossOfRestart(topic, partition) };
+  return { group: name, topic, topicId, partition, generation, term, replicas, survivor, loss, needless, ...restart };
+}
+
+/** A replica without any entry has nothing to recover, and would give the partition's offsets out again. */
+function canRestartEmpty({ survivor, needless }: Pick<RecoveryPlan, 'survivor' | 'needless'>): boolean {
+  return needless === undefined && (survivor === undefined || survivor.lastIndex === 0);
 }
 
 /** @throws INELIGIBLE_REPLICA */
@@ -130,10 +139,10 @@ export function recoveryToWire(plan: RecoveryPlan, force: boolean) {
 export function restartToWire(plan: RecoveryPlan, force: boolean) {
   const { group, topic, topicId, partition, generation, term, survivor, needless } = plan;
   if (needless !== undefined) throw new FinalError('INELIGIBLE_REPLICA', `${group} needs no recovery: ${needless}.`);
-  if (survivor !== undefined && survivor.lastIndex !== 0) {
+  if (!canRestartEmpty(plan)) {
     throw new FinalError(
       'INELIGIBLE_REPLICA',
-      `${group} cannot be restarted empty, because broker ${survivor.brokerId} has a usable replica. Recover from it without --empty.`,
+      `${group} cannot be restarted empty, because broker ${survivor?.brokerId} has a usable replica. Recover from it without --empty.`,
     );
   }
   return { topic, topicId: topicIdToBytes(topicId as TopicId), partition, generation, term: BigInt(term), force, empty: true };

@@ -16,8 +16,8 @@ const fieldsOf = (message: DescMessage | undefined) =>
 it.each(Object.entries(changeMethods))('the request for %s has the fields of its operation, and the options of Operate', (name, method) => {
   const operation = OperateRequestSchema.fields.find(({ localName }) => localName === name)?.message;
   const options = fieldsOf(OperateRequestSchema)?.filter((field) => ['validate_only', 'timeout_ms'].includes(field.name)) ?? [];
-  // Only a broker may name the owners of settings, so a client's request must lack that field.
-  const fields = fieldsOf(operation)?.filter((field) => field.name !== 'owners') ?? [];
+  // Only a broker may name the owners of settings or survey a partition, so a client's request must lack those fields.
+  const fields = fieldsOf(operation)?.filter((field) => !['owners', 'survey'].includes(field.name)) ?? [];
   expect(fieldsOf(method.input)).toEqual([...fields, ...options]);
 });
 

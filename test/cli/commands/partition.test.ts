@@ -94,7 +94,7 @@ describe('partition recover', () => {
   });
 
   it('names --empty if no replica is left, and restarts the partition with it', async () => {
-    const fake = cluster(planOf(0, { survivor: undefined, loss: ['all its records will be lost'] }));
+    const fake = cluster(planOf(0, { survivor: undefined, lossIfEmpty: ['all its records will be lost'] }));
     const refused = await flotilla([...recover, '--yes'], { cluster: fake });
     expect(refused).toMatchObject({ code: 1, out: expect.stringContaining('only --empty can restart it') });
     const unconfirmed = await flotilla([...recover, '--empty'], { cluster: fake, stdin: 'no\n' });
@@ -113,7 +113,7 @@ describe('partition recover', () => {
   });
 
   it('names --empty below a long list too, and does not take it with --from', async () => {
-    const fake = cluster(...[0, 1, 2, 3].map((partition) => planOf(partition, { survivor: undefined })));
+    const fake = cluster(...[0, 1, 2, 3].map((partition) => planOf(partition, { survivor: undefined, lossIfEmpty: [] })));
     const shown = await flotilla(['partition', 'recover', '--all-offline', '--dry-run'], { cluster: fake });
     expect(shown.out).toContain('No replica is left of 4 partitions. Only --empty can');
     expect((await flotilla([...recover, '--empty', '--from', '1'], { cluster: fake })).code).toBe(2);

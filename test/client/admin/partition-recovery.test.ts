@@ -80,6 +80,7 @@ describe('the replica list of a plan', () => {
     const plan = planFor(group({ ...leaderless, replicas: [], configuration: undefined, silent: [silent(2), silent(3)] }));
     expect(plan.replicas.map(({ brokerId }) => brokerId)).toEqual([2, 3]);
     expect(plan).toMatchObject({ survivor: undefined, loss: [], needless: undefined });
+    expect(plan.lossIfEmpty).toEqual([expect.stringMatching(/All its records .* schedules/), expect.stringMatching(/in a bucket/)]);
   });
 
   it('picks the first broker as the survivor if replicas are equal', () => {
@@ -156,7 +157,11 @@ describe('a recovery', () => {
     });
     expect(refusals).toMatchObject([
       { code: 'INELIGIBLE_REPLICA', retriable: false, message: 'orders/0 needs no recovery: broker 1 leads it.' },
-      { code: 'INELIGIBLE_REPLICA', retriable: false, message: 'orders/0 cannot be recovered, because no available replica is usable.' },
+      {
+        code: 'INELIGIBLE_REPLICA',
+        retriable: false,
+        message: expect.stringMatching(/^orders\/0 cannot be recovered, because no available replica is usable\. .* add --empty/),
+      },
     ]);
   });
 });

@@ -7,8 +7,8 @@ import { type BrokerId, encodeGroupKey, type ReplicaId, type TopicId } from '../
 import { RemoteStorageError } from '../../../base/object-store.ts';
 import { checkLevel } from '../../../controller/operations.ts';
 import { findPartition } from '../../../controller/partition-recovery.ts';
-import { MAX_PLAUSIBLE_OFFSET, type RestartSurvey } from '../../../controller/partition-restart.ts';
-import type { RecoverPartition } from '../../../controller/types.ts';
+import { MAX_PLAUSIBLE_OFFSET } from '../../../controller/partition-restart.ts';
+import type { RecoverPartition, RestartSurvey } from '../../../controller/types.ts';
 import type { CommittedOffset } from '../../../coordinator/group/state/image.ts';
 import { partitionKey } from '../../../coordinator/group/state/partition-key.ts';
 import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';

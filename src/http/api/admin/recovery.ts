@@ -27,7 +27,8 @@ export const recoveryPlan = v.strictObject({
     v.optional(v.strictObject({ ...candidate.entries, endOffset: s.offset, lastTerm: s.offset })),
     'The replica to recover from. Not set if there is none.',
   ),
-  loss: s.noted(s.strings, 'Sentences that describe what would be lost. Without a survivor, they describe an empty restart.'),
+  loss: s.noted(s.strings, 'Sentences that describe what would be lost.'),
+  lossIfEmpty: s.noted(v.optional(s.strings), 'What an empty restart would lose. Only set if no available replica has any entry.'),
   needless: s.noted(s.maybeString, 'Why the partition needs no recovery.'),
 });
 
