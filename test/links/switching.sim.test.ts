@@ -48,7 +48,7 @@ describe('a link', () => {
   });
 
   test.each([
-    { source: 1, mirror: 1 },
+    { source: 1, mirror: 3 },
     { source: 2, mirror: 3 },
     { source: 5, mirror: 3 },
   ])('gives the mirror of a topic with $source replicas $mirror on three brokers', async ({ source, mirror }) => {
