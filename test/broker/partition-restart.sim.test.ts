@@ -112,6 +112,14 @@ describe('a partition whose only replica is lost', () => {
     expect(await send('e')).toEqual([2 * START]);
   });
 
+  test('reports the end that its leader last told the controller', async () => {
+    await start([4]);
+    await world.cluster.time.run(30_000);
+    await lose(4);
+    await world.cluster.time.run(600_000);
+    expect((await restartEmpty()).restart).toMatchObject({ knownEndOffset: 3 });
+  });
+
   test('ignores the old disk when it returns, and keeps its records aside', async () => {
     await start([4]);
     await lose(4);

@@ -34,7 +34,7 @@ function created(
     ...changes,
   ]);
   const request = { name: 't', partitions: 2, replicas, configs: new Map(), validateOnly: false };
-  const after = applyRecords(image, 2, newTopicRecords(image, request, configured, { topicId, seed: 1 })).image;
+  const after = applyRecords(image, 2, newTopicRecords(image, request, configured, { topicId, seed: 1, limitsOf: () => ({}) })).image;
   const [first, second] = after.topics.get(topicId)!.partitions.map((each) => [each.replicas.length, each.owedReplicas]);
   expect(second).toEqual(first);
   return first;

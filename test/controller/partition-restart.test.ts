@@ -20,7 +20,8 @@ function restart(survey: Partial<RestartSurvey> = {}, { generation = 0, reported
   const empty = { knownEndOffset: 0, bucketEndOffset: 0, unusableReplicas: [], queueGroups: [], ...survey };
   const unused = { replicaId: 0 as ReplicaId, endOffset: 0, lastTerm: 0 };
   const request = { type: 'recoverPartition', topic, partition: 0, generation, term: 0, force: true, empty, ...unused } as const;
-  const input = { seed: 1, atMs: 1234, lastEndOffset: () => reported } as unknown as OperationInput;
+  const mockReports = { usageOf: () => undefined, maxReplicasOf: () => undefined, endOffsetOf: () => reported };
+  const input = { seed: 1, atMs: 1234, reports: mockReports } as unknown as OperationInput;
   return quorum.apply(operationRecords(quorum.image, request, input));
 }
 
