@@ -140,8 +140,22 @@ export interface RecoverPartition {
   readonly lastTerm: number;
   /** The highest term that any replica of the group reported. */
   readonly term: number;
-  /** Recover even if a majority is intact and live. */
+  /** Recover even if a majority is intact and live. With `empty`, it only means that the bucket need not be readable. */
   readonly force: boolean;
+  /** Set if there is no survivor, and the partition is to restart with an empty log. See partition-restart.ts. */
+  readonly empty?: RestartSurvey;
+}
+
+/** What the live brokers and the bucket know of a partition that is to be restarted. */
+export interface RestartSurvey {
+  /** The offset after the highest one that a consumer group or an unusable replica has. */
+  readonly knownEndOffset: number;
+  /** The offset after the last record in the bucket's segments and backups. */
+  readonly bucketEndOffset: number;
+  /** The replicas on live brokers from which the partition cannot be recovered. */
+  readonly unusableReplicas: readonly ReplicaId[];
+  /** The queue groups that work on the topic. */
+  readonly queueGroups: readonly string[];
 }
 
 /** An atomic change to a broker's settings. */

@@ -9,6 +9,7 @@ import type { MoveReason } from '../base/move-reasons.ts';
 import type { MetricsSubscriptions } from './client-metrics.ts';
 import type { GroupConfigs } from './group-configs.ts';
 import type { Links, MirrorImage } from './links.ts';
+import type { EmptyRestart } from './restarts.ts';
 import type { RestoresImage, TopicSource } from './restores.ts';
 import type { SchemaIdsImage } from './schema-ids.ts';
 import type { SecurityImage } from './security.ts';
@@ -147,7 +148,7 @@ export interface PartitionImage {
   readonly groupGeneration: number;
   /** The most recent recoveries, newest last, at most {@link MAX_RECOVERIES}. */
   readonly recoveries: readonly PartitionRecovery[];
-  /** The number of replicas still to be added in place of those that the last recovery gave up. */
+  /** The number of replicas still to be added: those that the last recovery gave up, or that a new topic had no broker for. */
   readonly owedReplicas: number;
   /** The voters as last reported, preferred leader first. The partition's own Raft log is the authority on voters. */
   readonly replicas: readonly ReplicaAssignment[];
@@ -174,7 +175,7 @@ export interface PartitionImage {
 /** The number of recoveries remembered per partition. */
 export const MAX_RECOVERIES = 8;
 
-/** Records that the partition permanently lost its majority and continued from one replica (docs/adr/0013). */
+/** Records that the partition permanently lost its majority and continued from one replica, or from none (docs/adr/0013). */
 export interface PartitionRecovery {
   /** The generation of the new group. */
   readonly groupGeneration: number;
@@ -192,6 +193,8 @@ export interface PartitionRecovery {
   readonly leaderEpoch: number;
   /** Milliseconds since the epoch, by the controller's clock. */
   readonly atMs: number;
+  /** Set if no replica survived. The replica is then a new one, and `endOffset` and `lastTerm` are 0. */
+  readonly restart?: EmptyRestart;
 }
 
 export interface ReplicaTarget {

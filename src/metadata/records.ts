@@ -54,6 +54,9 @@
  *   52 to 54                   From feature level 16: links and mirrors (see links.ts)
  *   55    addCopiedAcl         From feature level 16. See security-records.ts.
  *   56 and 57                  From feature level 17: pinned partitions, and the reasons for moves (see placements.ts)
+ *   58    restartPartition     From feature level 17. See restarts.ts.
+ *   59    owedReplicas         uuid topicId, varint count. From feature level 17, follows createTopic if each partition is to get this
+ *                              many more replicas as soon as there are brokers for them.
  *
  * `replicas` is: varint count, for each: varint replicaId, varint brokerId, uuid directoryId.
  *
@@ -87,6 +90,7 @@ import {
 import { type LaggingRecord, laggingBodies } from './lagging.ts';
 import { type LinkRecord, linkBodies, type TopicMirrorRecord } from './links.ts';
 import { type PlacementRecord, placementBodies } from './placements.ts';
+import { type RestartPartitionRecord, restartBodies } from './restarts.ts';
 import { type RestoresRecord, restoresBodies, type TopicSourceRecord } from './restores.ts';
 import type { SchemaIdsRecord } from './schema-ids.ts';
 import { type SecurityRecord, securityBodies } from './security-records.ts';
@@ -123,6 +127,8 @@ export type MetadataRecord =
   | { readonly type: 'brokerMachine'; readonly brokerId: BrokerId; readonly machine: string }
   | QuorumRecoveredRecord
   | RecoverPartitionRecord
+  | RestartPartitionRecord
+  | { readonly type: 'owedReplicas'; readonly topicId: TopicId; readonly count: number }
   | TopicSourceRecord
   | RestoresRecord
   | LinkRecord
@@ -394,6 +400,11 @@ const bodies: BodyCodecs<MetadataRecord> = {
       atMs: r.varint(),
     }),
   },
+  owedReplicas: {
+    number: 59,
+    write: (w, r) => w.uuid(r.topicId).varint(r.count),
+    read: (r) => ({ type: 'owedReplicas', topicId: r.uuid() as TopicId, count: r.varint() }),
+  },
   clusterSeparated: {
     number: 26,
     write: (w, r) => w.uuid(r.clusterId),
@@ -406,6 +417,7 @@ const bodies: BodyCodecs<MetadataRecord> = {
   ...metricsSubscriptionBodies,
   ...linkBodies,
   ...placementBodies,
+  ...restartBodies,
   brokerMachine: {
     number: 35,
     write: (w, r) => w.varint(r.brokerId).string(r.machine),

@@ -28,6 +28,7 @@ export const recoveryPlan = v.strictObject({
     'The replica to recover from. Not set if there is none.',
   ),
   loss: s.noted(s.strings, 'Sentences that describe what would be lost.'),
+  lossIfEmpty: s.noted(v.optional(s.strings), 'What an empty restart would lose. Only set if no available replica has any entry.'),
   needless: s.noted(s.maybeString, 'Why the partition needs no recovery.'),
 });
 
@@ -66,12 +67,16 @@ export const recoveryEndpoints = [
     method: 'POST',
     path: '/api/recoveries',
     tag,
-    summary: 'Recover a partition from the survivor in a plan',
+    summary: 'Recover a partition from the survivor in a plan, or restart it empty',
     description: 'Records that the survivor lacks are lost permanently. Send the plan unchanged.',
     body: v.strictObject({
       plan: recoveryPlan,
       acceptDataLoss: v.literal(true),
-      force: s.noted(s.flag, 'Recover even if the plan says that no recovery is needed.'),
+      force: s.noted(
+        s.flag,
+        'Recover even if the plan says that no recovery is needed. With `empty`: restart even if the bucket cannot be read.',
+      ),
+      empty: s.noted(s.flag, 'Restart the partition without its records. Refused if any replica may still be usable.'),
       validateOnly: s.validateOnly,
     }),
     // JSON leaves out the fields that the SDK's type has as undefined.
