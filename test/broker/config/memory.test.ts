@@ -1,13 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { loadConfig, overlaid } from '../../../src/broker/config/config.ts';
-import { checkDynamic } from '../../../src/broker/config/dynamic-config.ts';
+import { type BrokerConfig, loadConfig, overlaid } from '../../../src/broker/config/config.ts';
+import { checkDynamic, type DynamicConfig } from '../../../src/broker/config/dynamic-config.ts';
+import type { MemoryLimits } from '../../../src/broker/config/memory.ts';
 import { raftSettings } from '../../../src/broker/config/raft-settings.ts';
 import { defaultRaftHostSettings } from '../../../src/raft/settings.ts';
 
 const MIB = 2 ** 20;
-const limits = (processMib, heapMib = processMib / 2) => ({ processBytes: processMib * MIB, heapBytes: heapMib * MIB });
-const configWith = (memory, ...set) => loadConfig({ set: ['node.id=1', ...set], memory });
-const budgetsOf = ({ connections, tailsMemoryBytes, remote, cleaner }) => [
+const limits = (processMib: number, heapMib = processMib / 2) => ({ processBytes: processMib * MIB, heapBytes: heapMib * MIB });
+const configWith = (memory: MemoryLimits | undefined, ...set: string[]) =>
+  loadConfig({ set: ['node.id=1', ...set], ...(memory && { memory }) });
+const budgetsOf = ({ connections, tailsMemoryBytes, remote, cleaner }: BrokerConfig) => [
   connections.memoryBytes / MIB,
   tailsMemoryBytes / MIB,
   remote.cacheBytes / MIB,
@@ -35,9 +37,9 @@ describe('memory budgets', () => {
   });
 
   it("shrink Raft's limits too", () => {
-    const sizes = ['maxPendingDiskBytes', 'maxPendingAppendBytes', 'maxCatchUpBytes', 'maxInflightBytes', 'maxWindowBytes'];
-    const small = raftSettings({ now: configWith(limits(256)) });
-    const large = raftSettings({ now: configWith(limits(4_096)) });
+    const sizes = ['maxPendingDiskBytes', 'maxPendingAppendBytes', 'maxCatchUpBytes', 'maxInflightBytes', 'maxWindowBytes'] as const;
+    const small = raftSettings({ now: configWith(limits(256)) } as DynamicConfig);
+    const large = raftSettings({ now: configWith(limits(4_096)) } as DynamicConfig);
     for (const size of sizes)
       expect([small[size] * 8, large[size]]).toEqual([defaultRaftHostSettings[size], defaultRaftHostSettings[size]]);
     expect(small.maxInflightBytes).toBeGreaterThanOrEqual(small.maxAppendBytes);
