@@ -282,6 +282,10 @@ class GroupHost implements RaftHost, ReplicaHost {
     return broker === this.#options.brokerId ? this.#stallDetector.isDiskFresh : this.#heartbeats.isDiskFresh(broker);
   }
 
+  lacksRoom(broker: BrokerId): boolean {
+    return broker === this.#options.brokerId ? !this.#stallDetector.hasRoom : this.#heartbeats.lacksRoom(broker);
+  }
+
   mayLead(broker: BrokerId): boolean {
     if (broker !== this.#options.brokerId) return this.#heartbeats.mayLead(broker);
     return this.#stallDetector.isLoopFresh && this.#stallDetector.hasRoom && this.#stallDetector.isDiskFresh;

@@ -252,6 +252,8 @@ export interface RaftHost {
   isAlive(broker: BrokerId): boolean;
   /** Whether the broker's disk keeps up. Also works for this broker. */
   isDiskFresh(broker: BrokerId): boolean;
+  /** True while the broker is alive and its disk is nearly full. Also works for this broker. */
+  lacksRoom(broker: BrokerId): boolean;
   /** True while the broker is alive, its disk and its event loop keep up, and it has room for records. */
   mayLead(broker: BrokerId): boolean;
   /** Starts repairing a corrupt segment, identified by its first index, from the other replicas. */

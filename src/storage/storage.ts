@@ -78,6 +78,8 @@ export interface StorageSettings {
   readonly sharedTailsBytes?: number;
   /** Whether the feature level allows bare logs and shared tails. It is read on each use. Default: false. */
   readonly sharesFiles?: boolean;
+  /** Whether the feature level allows splitting segments (log/splitter.ts). It is read on each use. Default: false. */
+  readonly splitsSegments?: boolean;
   /** Space reserved for when the disk is full (disk/reserved.ts). Default: 0 (none). */
   readonly reserveBytes?: number;
   /** How long deleted data stays in quarantine, in milliseconds. It is read on each use. If not set, this process never purges it. */
@@ -168,6 +170,7 @@ export class BrokerStorage implements Storage {
   readonly #segmentDisk: PooledDisk;
   readonly #shared: SharedLogContext;
   readonly #reservedDisk: ReservedDisk;
+  readonly #splitting: { readonly isOn: boolean; isUrgent: boolean };
   onDamage: Storage['onDamage'];
   onLoss: Storage['onLoss'];
   #failed = false;
@@ -218,7 +221,14 @@ export class BrokerStorage implements Storage {
       },
     };
     this.#writer = new SegmentWriter(options.environment, (error) => this.#fail(error), this.#holding);
+    this.#splitting = {
+      get isOn() {
+        return settings.splitsSegments === true;
+      },
+      isUrgent: false,
+    };
     this.#shared = {
+      splitting: this.#splitting,
       disk: this.#segmentDisk,
       log: options.log,
       checksums: { crc32: options.crc32, crc32c: options.crc32c },
@@ -482,6 +492,12 @@ export class BrokerStorage implements Storage {
   async closeLog(group: GroupKey): Promise<void> {
     await this.#logs.get(group)?.close();
     this.#logs.delete(group);
+  }
+
+  /** While the disk is nearly full, logs free their deleted records even if that copies more than it frees. */
+  setNearlyFull(isNearlyFull: boolean): void {
+    this.#splitting.isUrgent = isNearlyFull;
+    if (isNearlyFull) for (const log of this.#logs.values()) log.reclaimSoon();
   }
 
   async deleteLog(group: GroupKey): Promise<number> {

@@ -157,9 +157,15 @@ export interface PartitionLog {
   dropBefore(index: number): Promise<number>;
   /**
    * Schedules a {@link dropBefore} for the segments below {@link localStartOffset}, or for all segments if the log has no records left.
-   * The log does this automatically when its start moves. Call it to retry segments that were in use then.
+   * The log does this automatically when its start moves. Call it to retry segments that were in use then. If the start is inside
+   * a segment, that segment may be split first (log/splitter.ts).
    */
   reclaimSoon(): void;
+  /**
+   * Moves the start to one that the leader has committed, but at most to the log's end. It is for a follower that cannot receive the entry
+   * with that start, because it has no room for the batches before the entry.
+   */
+  adoptStart(committedStart: number): void;
   /** Returns the segments in order. The last one includes the entries that are not written yet, and may have no files. */
   segments(): readonly StoredSegment[];
   /** Returns the segments that may be cleaned, in order from the first: those cleaned before, followed by the dirty ones. */
@@ -233,6 +239,20 @@ export interface StoredSegment {
   /** Returns the greatest batch timestamp in milliseconds since the epoch, or -1 if there is none. */
   maxTimestamp(): Promise<number>;
   payloadBytes(): Promise<number>;
+  /**
+   * Divides its written entries into at most `count` slices of about equal size. The last few entries may be in none. It reads all rows.
+   * Not set if the segment cannot be divided.
+   */
+  slices?(count: number): Promise<readonly SegmentSlice[]>;
+}
+
+/** Consecutive entries of a segment, up to the end of a batch. */
+export interface SegmentSlice {
+  readonly nextOffset: number;
+  /** Of the payloads. */
+  readonly sizeBytes: number;
+  /** The greatest batch timestamp in the segment up to the slice's end, or -1 if there is none. */
+  readonly maxTimestampMs: number;
 }
 
 /** The size of one run of batches that {@link PartitionLog.clean} passes to its callback. */

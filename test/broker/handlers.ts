@@ -68,6 +68,7 @@ export function contextOf(
     fetchLoad: new FetchLoad(),
     requests: new RequestCounts(),
     clientMetrics: new ClientMetrics({ metadata, environment, ...codecs, crc32, config: () => config.clientMetrics }),
+    partialRetention: () => 'never' as const,
     autoCreated: new Map(),
     hotKeys: new HotKeys({ environment, compression: new CompressionTable([]), enabled: true }),
     compression: new CompressionTable([]),

@@ -7,7 +7,7 @@ import { type FlotillaError, messageOf } from '../../base/errors.ts';
 import type { BrokerId, GroupKey, ReplicaId } from '../../base/ids.ts';
 import type { FormedCluster } from '../../controller/formation.ts';
 import type { Identify } from '../../controller/registrations.ts';
-import { SHARED_FILES_LEVEL } from '../../metadata/feature-levels.ts';
+import { BALANCER_LEVEL, SHARED_FILES_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataStore } from '../../metadata/view.ts';
 import { createRaftHost } from '../../raft/raft-host.ts';
 import type { RaftHostSettings } from '../../raft/settings.ts';
@@ -165,6 +165,9 @@ async function openDirectory(
       sharedTailsBytes: config.tailsDiskBytes,
       get sharesFiles() {
         return metadata.image.featureLevel >= SHARED_FILES_LEVEL;
+      },
+      get splitsSegments() {
+        return metadata.image.featureLevel >= BALANCER_LEVEL;
       },
       reserveBytes: config.diskReserveBytes,
       get deleteDelayMs() {

@@ -25,6 +25,7 @@ import { ClientMetrics } from '../telemetry/client-metrics.ts';
 import { SteadyClock } from '../time/steady-clock.ts';
 import { TrustedClock } from '../time/trusted-clock.ts';
 import { DiskMonitor } from '../upkeep/disk-monitor.ts';
+import { partialRetentionOf } from '../upkeep/partial-retention.ts';
 import type { AssemblyContext } from './context.ts';
 import { assembleMirrors } from './mirrors.ts';
 import { assembleQueues } from './queues.ts';
@@ -97,6 +98,7 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
     requests: dispatcher.requests,
     clientMetrics: new ClientMetrics({ metadata, environment, compression, crc32: checksum, config: () => dynamic.now.clientMetrics }),
     autoCreated: new Map(),
+    partialRetention: (partition) => partialRetentionOf(metadata, assemblyContext.host, partition),
     compression,
     crc32: checksum,
     crc32c,
@@ -162,7 +164,10 @@ function watchDisk({ options, dynamic, storage, host, moduleListeners }: Assembl
       return dynamic.now.diskMinFreePercent;
     },
     prepareReserve: (atMostBytes) => storage.prepareReserve(atMostBytes),
-    changed: (room) => host.setDiskSpace(room),
+    changed: (room) => {
+      host.setDiskSpace(room);
+      storage.setNearlyFull(room !== 'ample');
+    },
   });
   moduleListeners.reserveReleased = () => diskMonitor.reserveReleased();
   return diskMonitor;

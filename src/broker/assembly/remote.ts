@@ -43,6 +43,7 @@ export function assembleTiers(assemblyContext: AssemblyContext, broker: BrokerCo
     probe,
     clock,
     requestTimeoutMs: () => dynamic.now.requestTimeoutMs,
+    partialRetention: broker.partialRetention,
     checkIntervalMs: () => dynamic.now.retentionCheckIntervalMs,
     async deleteRecords(partition, offset, deadlineMs) {
       const deleted = await broker.overtaken?.beforeDeletion(partition, offset, 0);

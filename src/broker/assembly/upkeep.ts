@@ -1,6 +1,6 @@
 /** Assembles the background work on logs: retention, compaction, scrubbing and the expiry of producers. */
 
-import { segmentsOfTopic } from '../operations/topics/describe-topic.ts';
+import { segmentsOfTopic, startsOfTopic } from '../operations/topics/describe-topic.ts';
 import { isRetentionPaused } from '../restore/retention-pause.ts';
 import type { PeriodicTask } from '../time/periodic-task.ts';
 import { Cleaner } from '../upkeep/cleaner.ts';
@@ -28,6 +28,9 @@ export function assembleUpkeep(assemblyContext: AssemblyContext, hosted: HostedP
     partitions,
     keptFrom: (partition) => (isRetentionPaused(broker.metadata.image, partition, clock) ? 0 : hosted.queues.keptFrom(partition)),
     isKeptByLink: (partition) => hosted.mirrors.isKept(partition),
+    partialRetention: broker.partialRetention,
+    isDiskFull: () => hosted.diskMonitor.level === 'none',
+    startsOf: (topic, signal) => startsOfTopic(hosted, topic, signal),
     segmentsOf: (topic, signal) => segmentsOfTopic(hosted, topic, signal),
     environment,
     clock,

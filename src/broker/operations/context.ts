@@ -17,6 +17,7 @@ import type { MirrorHost } from '../links/host.ts';
 import type { QueueAnswers } from '../links/queues/answers.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
+import type { Partition } from '../partition/partition.ts';
 import type { Partitions } from '../partition/partitions.ts';
 import type { RemoteStorage } from '../remote/remote-storage.ts';
 import type { SchemaIds } from '../schemas/ids.ts';
@@ -25,6 +26,7 @@ import type { StoreProbe } from '../tiers/probe.ts';
 import type { Tiers } from '../tiers/tiers.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { TransactionRouter } from '../transactions/router.ts';
+import type { PartialRetention } from '../upkeep/partial-retention.ts';
 import type { BeforeDeletion } from '../upkeep/retention.ts';
 import type { ProduceLoad } from './fetch/catch-up-reads.ts';
 import type { FetchLoad } from './fetch/fetch-load.ts';
@@ -62,6 +64,8 @@ export interface BrokerContext {
   /** Both are set before the broker serves clients, if it has a survey. */
   findings?: { scrape(): readonly FindingItem[] | undefined };
   overtaken?: { beforeDeletion: BeforeDeletion; beforeTopicDeletion(topic: string): Promise<(topicId: string) => Promise<void>> };
+  /** Says whether retention may now delete a part of one of the partition's segments. */
+  readonly partialRetention: (partition: Partition) => PartialRetention;
   readonly metadata: MetadataView;
   /** Every operation checks these before it changes or returns anything. */
   readonly authorizer: BrokerAuthorizer;

@@ -4,6 +4,7 @@ import { RemoteStorageError } from '../../base/object-store.ts';
 import type { Partition } from '../partition/partition.ts';
 import { bytesOf } from '../remote/row-tree.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
+import type { PartialRetention } from '../upkeep/partial-retention.ts';
 import { localRangesFrom } from '../upkeep/retained-log.ts';
 import { audit, deleteAbandoned, rewind, rewindToLost } from './audit.ts';
 import { deleteExpired, expireRows } from './expiry.ts';
@@ -18,6 +19,7 @@ export interface PartitionTierContext extends TierContext {
   readonly clock: Pick<TrustedClock, 'nowMs'>;
   /** Kafka's log.retention.check.interval.ms. */
   readonly checkIntervalMs: () => number;
+  readonly partialRetention: (partition: Partition) => PartialRetention;
   /** Moves the log's start, and tells the groups that this overtakes. */
   readonly deleteRecords: (partition: Partition, offset: number, deadlineMs: number) => Promise<void>;
 }
@@ -170,7 +172,8 @@ export class PartitionTier {
     const { topic, partition, tiering, compaction, log, replica } = this.#partition;
     if (!isUploaded(this.#partition, false)) return false;
     const { clock, probe } = this.#context;
-    const ends = await endsBeyond(log, tiering.localRetentionMs, tiering.localRetentionBytes, clock.nowMs());
+    const partial = this.#context.partialRetention(this.#partition);
+    const ends = await endsBeyond(log, tiering.localRetentionMs, tiering.localRetentionBytes, clock.nowMs(), partial);
     const lagged = this.#hasCopyLag ? await endsBeyond(log, tiering.copyLagMs, tiering.copyLagBytes, clock.nowMs()) : [];
     this.#laggedOffset = Math.max(ends.at(-1) ?? 0, lagged.at(-1) ?? 0);
     this.#urgentOffset = Math.max(this.#urgentOffset, this.#laggedOffset);

@@ -1,13 +1,15 @@
 /**
- * Deletes whole segments by age and by size (Kafka's retention.ms and retention.bytes). The partition's leader decides, and appends the new
+ * Deletes old records by age and by size (Kafka's retention.ms and retention.bytes). The partition's leader decides, and appends the new
  * log start as an entry. Every replica then drops its own segments below that offset (hazard B36).
  */
 import type { Environment, LogFields, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
+import type { TopicId } from '../../base/ids.ts';
 import type { TopicConfig } from '../config/config.ts';
 import type { Partition } from '../partition/partition.ts';
 import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
+import { expiredEndsIn, type PartialRetention } from './partial-retention.ts';
 import { type RetainedLog, retainedLogOf } from './retained-log.ts';
 import { measuredSegments, retainedOfTopic, type SegmentSize } from './topic-retention.ts';
 
@@ -20,20 +22,33 @@ const MAX_SHARE_BY_AGE = 0.25;
 export type RetentionBounds = Pick<TopicConfig, 'retentionMs' | 'retentionBytes'>;
 
 /**
- * Returns the offset at which a log should start to stay within its limits. It is the start of a segment or the end of the log. `nowMs` is
- * the wall clock, or undefined to delete nothing by age.
+ * Returns the offset at which a log should start to stay within its limits. It is the start of a segment or the end of the log, unless
+ * `partial` allows one inside a segment. `nowMs` is the wall clock, or undefined to delete nothing by age.
  */
-export async function retainedFrom(log: RetainedLog, bounds: RetentionBounds, nowMs: number | undefined): Promise<number> {
+export async function retainedFrom(
+  log: RetainedLog,
+  bounds: RetentionBounds,
+  nowMs: number | undefined,
+  partial: PartialRetention = 'never',
+): Promise<number> {
   const { retentionMs, retentionBytes } = bounds;
   const end = log.nextOffset;
   const young = nowMs === undefined || retentionMs < 0 ? 0 : ((await log.offsetForTime(nowMs - retentionMs)) ?? end);
   let excess = retentionBytes < 0 ? Number.NEGATIVE_INFINITY : log.sizeBytes - retentionBytes;
   let byAge = log.sizeBytes * MAX_SHARE_BY_AGE;
   let start = log.logStartOffset;
-  for await (const { nextOffset, sizeBytes } of measuredSegments(log)) {
-    const tooOld = nextOffset <= young && byAge > 0 && (await isTimedBefore(log, start, young));
-    if (!tooOld && sizeBytes > excess) break;
+  let keptBytes = log.sizeBytes;
+  for await (const segment of measuredSegments(log)) {
+    const { nextOffset, sizeBytes } = segment;
+    const hasOld = start < young && byAge > 0 && (await isTimedBefore(log, start, young));
+    const tooOld = hasOld && nextOffset <= young;
+    if (!tooOld && sizeBytes > excess) {
+      if (!hasOld && excess <= 0) break;
+      const hasExpired = (slice: SegmentSize, bytes: number) => bytes <= excess || (hasOld && slice.nextOffset <= young);
+      return Math.max(start, ...(await expiredEndsIn(segment, keptBytes, partial, hasExpired)));
+    }
     start = Math.max(start, nextOffset);
+    keptBytes -= sizeBytes;
     excess -= sizeBytes;
     byAge -= sizeBytes;
   }
@@ -55,6 +70,13 @@ type AfterDeletion = (start: number) => Promise<void>;
 /** Looks which groups would lose records if the log started at `wanted`. See operations/flows/overtaken.ts. */
 export type BeforeDeletion = (partition: Partition, wanted: number, maxAgeMs: number) => Promise<AfterDeletion>;
 
+/** The committed start of a log, as its leader reports it. */
+export interface LeaderStart {
+  readonly topicId: TopicId;
+  readonly leaderEpoch: number;
+  readonly logStartOffset: number;
+}
+
 export interface RetentionOptions {
   /** Read at each use. */
   readonly overtaken?: { beforeDeletion: BeforeDeletion } | undefined;
@@ -63,6 +85,11 @@ export interface RetentionOptions {
   readonly keptFrom: (partition: Partition) => number;
   /** Whether the partition is a mirror that deletes records only when its source does. */
   readonly isKeptByLink: (partition: Partition) => boolean;
+  readonly partialRetention: (partition: Partition) => PartialRetention;
+  /** True while this broker has no room even for the batches of other leaders. */
+  readonly isDiskFull: () => boolean;
+  /** Returns where a topic's logs start by partition, from the leaders that can be reached. */
+  readonly startsOf: (topic: string, signal: AbortSignal) => Promise<ReadonlyMap<number, LeaderStart>>;
   /** Returns a topic's segments by partition, from the leaders that can be reached. */
   readonly segmentsOf: (topic: string, signal: AbortSignal) => Promise<ReadonlyMap<number, readonly SegmentSize[]>>;
   readonly environment: Environment;
@@ -126,14 +153,33 @@ export class Retention {
     }
     for (const [topic, led] of Map.groupBy(boundByTopic, ({ topic }) => topic))
       await this.#tried({ topic }, led, () => this.#retainTopic(topic, led));
+    if (!this.#options.isDiskFull()) return;
+    const followed = [...this.#options.partitions.all()].filter(({ isLeader }) => !isLeader);
+    for (const [topic, replicas] of Map.groupBy(followed, ({ topic }) => topic))
+      await this.#tried({ topic }, replicas, () => this.#adoptStarts(topic, replicas));
+  }
+
+  /**
+   * A follower on a full disk refuses batches, so it never gets an entry after them that moves its start. It asks the leaders instead.
+   * Another epoch may belong to another history of the partition, after a recovery that reused offsets.
+   */
+  async #adoptStarts(topic: string, replicas: readonly Partition[]): Promise<void> {
+    const { signal } = this.#task;
+    if (signal.aborted) return;
+    const starts = await this.#options.startsOf(topic, signal);
+    for (const { topicId, partition, leaderEpoch, replica } of replicas) {
+      const start = starts.get(partition);
+      if (start?.topicId === topicId && start.leaderEpoch === leaderEpoch) replica.log.adoptStart(start.logStartOffset);
+    }
   }
 
   async #retain(partition: Partition, nowMs: number | undefined): Promise<void> {
     const { replica, retention } = partition;
     const log = await retainedLogOf(replica.log);
-    const wanted = await retainedFrom(log, retention, nowMs);
+    const partial = this.#options.partialRetention(partition);
+    const wanted = await retainedFrom(log, retention, nowMs, partial);
     if (wanted <= partition.logStartOffset) return;
-    const bySize = retention.retentionBytes < 0 ? 0 : await retainedFrom(log, retention, undefined);
+    const bySize = retention.retentionBytes < 0 ? 0 : await retainedFrom(log, retention, undefined, partial);
     await this.#delete(partition, () => Math.min(wanted, Math.max(bySize, this.#options.keptFrom(partition))), retention);
   }
 

@@ -19,6 +19,8 @@ export type MeasuredLog = Pick<PartitionLog, 'nextOffset' | 'sizeBytes' | 'segme
 export interface MeasuredSegment extends Omit<SegmentSize, 'maxTimestampMs'> {
   /** Milliseconds since the epoch, or -1 if the segment has no records. Needs a disk read. */
   maxTimestamp(): Promise<number>;
+  /** See StoredSegment. Empty if the segment cannot be divided. */
+  slices(count: number): Promise<readonly SegmentSize[]>;
 }
 
 /** Yields the segments of a log in order. The last one includes the data that has not been written yet. */
@@ -30,7 +32,8 @@ export async function* measuredSegments(log: MeasuredLog): AsyncGenerator<Measur
     const next = segments[at + 1];
     const sizeBytes = next === undefined ? left : await segment.payloadBytes();
     left -= sizeBytes;
-    yield { nextOffset: next?.base.offset ?? end, sizeBytes, maxTimestamp: () => segment.maxTimestamp() };
+    const slices = async (count: number) => (await segment.slices?.(count)) ?? [];
+    yield { nextOffset: next?.base.offset ?? end, sizeBytes, maxTimestamp: () => segment.maxTimestamp(), slices };
   }
 }
 

@@ -102,6 +102,12 @@ export class Heartbeats {
     return peer?.alive === true && peer.diskFresh;
   }
 
+  /** True if the peer is alive and its last heartbeat said that its disk is nearly full. */
+  lacksRoom(broker: BrokerId): boolean {
+    const peer = this.#peers.get(broker);
+    return peer?.alive === true && !peer.hasRoom;
+  }
+
   /** True if the peer is alive and its last heartbeat said that its disk and event loop keep up and that it has room for records. */
   mayLead(broker: BrokerId): boolean {
     const peer = this.#peers.get(broker);

@@ -173,7 +173,9 @@ class SegmentReader {
     const { synced } = this.#options;
     const due = next !== undefined ? next.index - this.#base.index : Math.max(0, (synced ?? 0) - this.#base.index + 1);
     let previous = before;
-    for (let at = 0; at < stored; at++) {
+    // After a crash during a split, the file may also have rows that belong to the next segment.
+    const own = next === undefined || this.#cleaned ? stored : Math.min(stored, due);
+    for (let at = 0; at < own; at++) {
       const row = await this.#row(at);
       if (row === undefined) {
         const what = this.#cleaned ? 'a row' : `the row of entry ${this.#base.index + at}`;

@@ -138,7 +138,7 @@ export class LogCleaner {
       await this.#remove(former);
       return { before, after: made.logBytes, count: former.length };
     } catch (error) {
-      // Retention deleted the segments in the meantime.
+      // Retention deleted or split the segments in the meantime. It always begins with the first.
       if (this.#isGone(first)) return undefined;
       if (error instanceof FlotillaError && error.code === 'STORAGE_ERROR') this.#options.context.damaged(reading.base.index);
       throw error;
@@ -176,7 +176,7 @@ export class LogCleaner {
   }
 
   #isGone(segment: Segment): boolean {
-    return segment.base.index < (this.#options.segments.firstIndex ?? Number.POSITIVE_INFINITY);
+    return !this.#options.segments.has(segment);
   }
 
   #warn(event: string, error: unknown): void {

@@ -9,6 +9,14 @@ import type { SharedTails } from '../tails/shared-tails.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { SegmentWriter } from './segment-writer.ts';
 
+/** Whether logs free the deleted beginning of a segment (splitter.ts). Both are read at each use. */
+export interface Splitting {
+  /** Whether the feature level allows it. */
+  readonly isOn: boolean;
+  /** True while the disk is nearly full. */
+  readonly isUrgent: boolean;
+}
+
 export interface LogContext {
   readonly key: GroupKey;
   /** The directory name of the Raft group. */
@@ -20,6 +28,7 @@ export interface LogContext {
   readonly writer: SegmentWriter;
   readonly readBuffers: ReadBuffers;
   readonly tails: SharedTails;
+  readonly splitting: Splitting;
   monotonicMs(): number;
   /** Durably creates the directory, unless it exists. */
   ensureDirectory(): Promise<void>;
@@ -44,7 +53,8 @@ export interface LogContext {
 }
 
 /** What all logs of a broker share. */
-export interface SharedLogContext extends Pick<LogContext, 'disk' | 'log' | 'checksums' | 'writer' | 'readBuffers' | 'tails'> {
+export interface SharedLogContext
+  extends Pick<LogContext, 'disk' | 'log' | 'checksums' | 'writer' | 'readBuffers' | 'tails' | 'splitting'> {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   readonly wal: Wal;
   readonly directories: GroupDirectories;
@@ -89,6 +99,10 @@ export class GroupLogContext implements LogContext {
 
   get tails(): SharedTails {
     return this.#shared.tails;
+  }
+
+  get splitting(): Splitting {
+    return this.#shared.splitting;
   }
 
   monotonicMs(): number {

@@ -14,6 +14,7 @@ import type { Configuration, LogPosition } from '../../raft/core/types.ts';
 import type { SegmentBase } from '../segment/files.ts';
 import { SegmentList } from '../segment/list.ts';
 import type { Segment } from '../segment/segment.ts';
+import { slicesOf } from '../segment/slices.ts';
 import { LogSnapshots, type LogStart } from '../snapshot/log-snapshots.ts';
 import { chainOf, describeConfiguration, type SegmentSnapshot } from '../snapshot/record.ts';
 import type { NewRun } from '../tails/file.ts';
@@ -28,6 +29,7 @@ import type { LoadedLog } from './recovery.ts';
 import { decodeRemoteTier, type RemoteTier } from './remote-tier.ts';
 import type { WritableLog } from './segment-writer.ts';
 import { MAX_RUNS_BYTES, SharedRuns } from './shared-runs.ts';
+import { LogSplitter } from './splitter.ts';
 import { decodeLogStart } from './start.ts';
 import { LogTail } from './tail.ts';
 import { type LogTerm, termBegunBy } from './terms.ts';
@@ -57,6 +59,8 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   readonly #writer: LogWriter;
   /** Created on first use, because most logs are never compacted. */
   #usedCleaner: LogCleaner | undefined;
+  /** Created on first use too. */
+  #splitter: LogSplitter | undefined;
   #settings: LogSettings;
   #initial: PartitionLog['initial'];
   #terms: readonly LogTerm[];
@@ -293,8 +297,44 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     if (!this.#closed) this.#context.writer.reclaimSoon(this);
   }
 
-  /** Segments that cannot be dropped now stay until the next call. The new start is durable before any file is removed. */
+  adoptStart(committedStart: number): void {
+    if (!this.#closed) this.#startAt(Math.min(committedStart, this.nextOffset));
+  }
+
+  /** Frees the records below the start, and returns their bytes. What cannot be freed now stays until the next call. */
   async reclaim(): Promise<number> {
+    const freedBytes = await this.#dropDeleted();
+    const { first } = this.#segments;
+    if (!this.#context.splitting.isOn || first === undefined || first.base.offset >= this.localStartOffset) return freedBytes;
+    return (await this.#splitAtStart(first)) ? freedBytes + (await this.#dropDeleted()) : freedBytes;
+  }
+
+  /** Resolves with true if the first segment now holds only deleted records. */
+  async #splitAtStart(first: Segment): Promise<boolean> {
+    const start = this.localStartOffset;
+    if (this.#closed || first !== this.#segments.ofOffset(start)) return false;
+    this.#splitter ??= new LogSplitter({
+      context: this.#context,
+      segments: this.#segments,
+      snapshots: this.#snapshots,
+      writer: this.#writer,
+      segmentBytes: () => this.#settings.segmentBytes,
+    });
+    if (!(await this.#splitter.isWorthwhile(first, start)) || this.#closed) return false;
+    if (first === this.#segments.last || first.lastIndex > (this.#snapshots.newest?.lastIndex ?? 0)) {
+      if (this.#ownState() === undefined) return false;
+      this.#roll();
+    }
+    await this.flush();
+    await this.#context.settled();
+    if (this.#closed) return false;
+    const outcome = await this.#splitter.split(start);
+    if (outcome === 'paused') this.reclaimSoon();
+    return outcome === 'done';
+  }
+
+  /** Drops the whole segments below the start. The new start is durable before any file is removed. */
+  async #dropDeleted(): Promise<number> {
     // A snapshot may have replaced this log while it waited for its turn. Its owner's state is then that of the new log.
     if (this.#closed) return 0;
     const droppedBefore = this.#droppedBytes;
@@ -326,7 +366,8 @@ export class SegmentedLog implements PartitionLog, WritableLog {
 
   segments(): readonly StoredSegment[] {
     const tail = this.#tail;
-    if (tail.isSmall && this.#shared.isEmpty) return this.segmentsOnDisk();
+    const onDisk = this.segmentsOnDisk().map(describeSegment);
+    if (tail.isSmall && this.#shared.isEmpty) return onDisk;
     // Retention must see a tail that is held, even if it has no file yet.
     const { last } = this.#segments;
     const { index, nextOffset } = this.#writer.written;
@@ -338,8 +379,9 @@ export class SegmentedLog implements PartitionLog, WritableLog {
       base: last?.base ?? { index: index + 1, offset: nextOffset },
       maxTimestamp: async () => Math.max(tailTimestamp, (await last?.maxTimestamp()) ?? -1),
       payloadBytes: async () => tailBytes + ((await last?.payloadBytes()) ?? 0),
+      slices: async (count) => (last === undefined ? [] : slicesOf(last, count)),
     };
-    return [...this.segmentsOnDisk().slice(0, -1), withTail];
+    return [...onDisk.slice(0, -1), withTail];
   }
 
   segmentsOnDisk(): readonly Segment[] {
@@ -439,7 +481,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   async #close(leavesTail: boolean): Promise<void> {
     if (!this.#closed) {
       this.#closed = true;
-      await this.#cleaner.close();
+      await Promise.all([this.#cleaner.close(), this.#splitter?.close()]);
       const stays = leavesTail && this.#context.writer.hasManyLogs && !this.#writer.mustRoll && this.#tail.bytes < SMALL_TAIL_BYTES;
       await this.#writer.close(!stays && (this.isDue || this.hasSharedRuns) ? this.#last.index : this.#writer.written.index);
     }
@@ -456,7 +498,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
       'NOT_LEADER_OR_FOLLOWER',
       'The log was deleted or replaced on this broker. Refresh metadata and retry.',
     );
-    await this.#cleaner.close();
+    await Promise.all([this.#cleaner.close(), this.#splitter?.close()]);
     await this.#writer.stop(error);
     this.#shared.clear();
     this.#snapshots.releaseAll();
@@ -570,6 +612,15 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     const row = must(await segment?.rowOf(snapshot.lastIndex), 'a segment holds the last entry of the snapshot', snapshot.lastIndex);
     return { ...snapshot, group: this.#context.group, lastTerm: row.term, chain: chainOf(row) };
   }
+}
+
+function describeSegment(segment: Segment): StoredSegment {
+  return {
+    base: segment.base,
+    maxTimestamp: () => segment.maxTimestamp(),
+    payloadBytes: () => segment.payloadBytes(),
+    slices: (count) => slicesOf(segment, count),
+  };
 }
 
 function positionOf({ index, term, nextOffset, chainHigh, chainLow }: LogPosition): LogPosition {

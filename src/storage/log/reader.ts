@@ -75,7 +75,7 @@ export class LogReader {
     const { segments, shared, tail } = this.#options;
     if (fromIndex >= tail.firstIndex) return tail.entriesFrom(fromIndex, maxBytes);
     if (fromIndex >= shared.firstIndex) return shared.fromIndex(fromIndex, maxBytes);
-    if (fromIndex >= segments.firstReplicableIndex) {
+    while (fromIndex >= segments.firstReplicableIndex) {
       const segment = must(segments.ofIndex(fromIndex), 'a segment holds the entry', fromIndex);
       const entries = await this.#from(segment, () => segment.readEntries(fromIndex, maxBytes));
       if (entries !== 'replaced') return entries;
@@ -174,10 +174,10 @@ export class LogReader {
   }
 }
 
-/** Compaction replaced the segment during a read. The reader should retry. */
+/** Compaction or a split replaced the segment during a read. The reader should retry. */
 export class SegmentReplaced extends FlotillaError {
   constructor() {
-    super('NOT_LEADER_OR_FOLLOWER', 'The segment was compacted during the read. Try again.');
+    super('NOT_LEADER_OR_FOLLOWER', 'The segment was rewritten during the read. Try again.');
   }
 }
 

@@ -1,5 +1,6 @@
 /** Loads a replica's segments at startup, up to the last entry that is known to be synced. */
 import type { Disk, Logger } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
 import { LOG_ORIGIN } from '../../raft/core/chain.ts';
 import { decodeConfiguration } from '../../raft/core/configuration.ts';
 import { type Entry, EntryKind } from '../../raft/core/entry.ts';
@@ -10,6 +11,7 @@ import { type FoundSegment, findSegments, rowsOf } from '../segment/directory.ts
 import { EXTENSIONS, parseSegmentName, type SegmentName, segmentName } from '../segment/files.ts';
 import type { IndexRow } from '../segment/rows.ts';
 import { Segment } from '../segment/segment.ts';
+import { finishSplit } from '../segment/split.ts';
 import type { KeptSnapshot, LogStart } from '../snapshot/log-snapshots.ts';
 import { positionOf, readSnapshot, type SegmentSnapshot } from '../snapshot/record.ts';
 import type { PartitionLog } from '../types.ts';
@@ -70,6 +72,8 @@ interface FoundFiles {
   readonly synced: number | undefined;
   readonly snapshot: SegmentSnapshot | undefined;
   readonly segments: Segment[];
+  /** Segments with payloads and no rows, at or below `synced`. */
+  readonly rowless: readonly SegmentName[];
   readonly whole: boolean;
 }
 
@@ -110,6 +114,7 @@ async function loadSegments(access: RecoveryContext, { names, synced, snapshot, 
     if (last.index > 0) whole = false;
   }
   if (!whole) access.log.error('segments.incomplete', { directory: access.directory, synced });
+  else await cleanUpSplit(access, names, segments, found.rowless);
   const sizeBytes = await totalBytes(access, segments, names);
   const configuration = await history.configuration(snapshot?.configuration);
   const state =
@@ -153,7 +158,7 @@ async function openSegments(
   names: readonly string[],
   synced: number | undefined,
   firstIndex: number,
-): Promise<{ segments: Segment[]; whole: boolean }> {
+): Promise<Pick<FoundFiles, 'segments' | 'rowless' | 'whole'>> {
   const { disk, directory } = access;
   const found = await findSegments(disk, directory, names);
   for (const name of found.leftovers) await disk.remove(`${directory}/${name}`);
@@ -165,7 +170,28 @@ async function openSegments(
   for (const [at, each] of kept.entries()) whole &&= await isComplete(access, each, kept[at + 1]?.name);
   // A crash left payloads without rows. Remove them, so that the segment starts again with new files.
   for (const name of found.begun) if (synced !== undefined && name.index > synced) await removeFiles(disk, directory, names, name);
-  return { segments, whole };
+  const rowless = found.begun.filter(({ index }) => synced !== undefined && index <= synced);
+  return { segments, rowless, whole };
+}
+
+/**
+ * Removes what a crash during a split has left (segment/split.ts): a piece that was not published, or the first segment's own copy of one
+ * that was. The log must be complete, which shows that other segments have the entries of the rowless ones.
+ */
+async function cleanUpSplit(
+  access: RecoveryContext,
+  names: readonly string[],
+  [first, second]: readonly Segment[],
+  rowless: readonly SegmentName[],
+): Promise<void> {
+  for (const name of rowless) await removeFiles(access.disk, access.directory, names, name);
+  if (first === undefined || second === undefined) return;
+  try {
+    await finishSplit(access, first);
+  } catch (error) {
+    // Damaged rows do not keep a log from opening. The first read reports them.
+    if (!(error instanceof FlotillaError && error.code === 'STORAGE_ERROR')) throw error;
+  }
 }
 
 /** Removes the rows file last, so that recovery still finds the segment if a crash interrupts this. */

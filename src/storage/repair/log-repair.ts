@@ -68,7 +68,7 @@ export class SegmentsRepair implements LogRepair {
     } catch (error) {
       if (this.#exists(found)) throw error;
     }
-    // The segment was dropped or cleaned in the meantime. Check its replacement, if it has one.
+    // The segment was dropped, cleaned or split in the meantime. Check its replacement, if it has one.
     if (!this.#exists(found)) return this.check(firstIndex, paced);
     const last = found.next === undefined ? synced : found.next.index - 1;
     return damages.filter(({ entries }) => (entries?.[0] ?? 0) <= last);
@@ -107,8 +107,9 @@ export class SegmentsRepair implements LogRepair {
     return (this.#segment(firstIndex)?.base.generation ?? 0) > 0;
   }
 
+  /** A split keeps the segment's name, so this compares the objects. */
   #exists({ base }: Found): boolean {
-    return this.#segment(base.index)?.base.generation === base.generation;
+    return this.#segment(base.index)?.base === base;
   }
 
   #segment(firstIndex: number): Found | undefined {

@@ -60,21 +60,29 @@ export class SegmentFiles {
   #syncing: Promise<void> = NOTHING;
   readonly #disk: Disk;
   readonly #directory: string;
+  readonly #rowsSuffix: string;
 
-  constructor(disk: Disk, directory: string, name: SegmentName) {
+  /** `rowsSuffix` is appended to the name of the rows file, so that recovery does not see the segment until that file is renamed. */
+  constructor(disk: Disk, directory: string, name: SegmentName, rowsSuffix = '') {
+    this.#rowsSuffix = rowsSuffix;
     this.#disk = disk;
     this.#directory = directory;
     this.name = segmentName(name);
   }
 
   pathOf(extension: Extension): string {
-    return `${this.#directory}/${this.name}.${extension}`;
+    return `${this.#directory}/${this.name}.${extension}${extension === 'entries' ? this.#rowsSuffix : ''}`;
   }
 
   async read(extension: Extension, position: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
     const deferred = this.#retired === undefined ? this.#deferred[extension] : undefined;
     const stored = Math.min(length, (deferred?.position ?? Number.POSITIVE_INFINITY) - position);
-    if (deferred === undefined || stored === length) return (await this.#file(extension)).read(position, length, buffer);
+    if (deferred === undefined || stored === length) {
+      const bytes = await (await this.#file(extension)).read(position, length, buffer);
+      // A split has shortened the file during the read. That is not damage.
+      if (bytes.length < length && this.#retired !== undefined) throw this.#retired;
+      return bytes;
+    }
     const rest = deferred.bytes.subarray(Math.max(0, -stored), length - stored);
     if (stored <= 0) return rest;
     const first = await (await this.#file(extension)).read(position, stored);

@@ -29,6 +29,10 @@ export class SegmentList implements Iterable<Segment> {
     return this.#segments.at(-1);
   }
 
+  has(segment: Segment): boolean {
+    return this.ofIndex(segment.base.index) === segment;
+  }
+
   /** Returns the next segment. */
   after(segment: Segment): Segment | undefined {
     return this.#segments[this.#segments.indexOf(segment) + 1];
@@ -55,11 +59,11 @@ export class SegmentList implements Iterable<Segment> {
     this.#segments.push(segment);
   }
 
-  /** Replaces adjacent segments with a single one. */
-  replace(former: readonly Segment[], by: Segment): void {
+  /** Replaces adjacent segments with others that hold the same entries. */
+  replace(former: readonly Segment[], ...by: readonly Segment[]): void {
     const at = this.#segments.indexOf(must(former[0], 'something is replaced'));
-    must(at >= 0 || undefined, 'the segments are in the list', by.base);
-    this.#segments.splice(at, former.length, by);
+    must(at >= 0 || undefined, 'the segments are in the list', by[0]?.base);
+    this.#segments.splice(at, former.length, ...by);
   }
 
   /** Removes and returns all segments before this one. */

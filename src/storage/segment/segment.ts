@@ -20,7 +20,7 @@ import { BATCH_CRC_START, BATCH_HEADER_BYTES, storedCrc } from '../../record/bat
 import { MARKER_BYTES, scannedPartOf } from '../../record/marker.ts';
 import { type Checksums, maxTimestampOf, payloadIntact } from '../payload.ts';
 import { isOfRow, type StoredBatches } from './batches.ts';
-import { EXTENSIONS, SegmentFiles, type SegmentName } from './files.ts';
+import { EXTENSIONS, type Extension, SegmentFiles, type SegmentName } from './files.ts';
 import {
   BLOCK_ROWS,
   decodeRow,
@@ -80,8 +80,9 @@ export class Segment {
   readonly #files: SegmentFiles;
   readonly #checksums: Checksums;
 
-  constructor(disk: Disk, directory: string, checksums: Checksums, base: SegmentName, existing: ExistingRows | undefined) {
-    this.#files = new SegmentFiles(disk, directory, base);
+  /** `rowsSuffix` is for a segment that is not valid yet. See SegmentFiles. */
+  constructor(disk: Disk, directory: string, checksums: Checksums, base: SegmentName, existing: ExistingRows | undefined, rowsSuffix = '') {
+    this.#files = new SegmentFiles(disk, directory, base, rowsSuffix);
     this.#checksums = checksums;
     this.base = base;
     this.#rowCount = existing?.rows ?? 0;
@@ -188,12 +189,17 @@ export class Segment {
 
   /** The last row, or undefined when there is none. */
   async lastRow(): Promise<IndexRow | undefined> {
-    return this.#rowCount === 0 ? undefined : (await this.#rows(this.#rowCount - 1, 1))[0];
+    return this.#rowCount === 0 ? undefined : (await this.rows(this.#rowCount - 1, 1))[0];
+  }
+
+  /** Returns a row by its number in the file. */
+  async rowAt(place: number): Promise<IndexRow> {
+    return must((await this.rows(place, 1))[0], 'the segment has the row', place);
   }
 
   /** Returns the row of an entry, or undefined if the entry is not in this segment. */
   async rowOf(index: number): Promise<IndexRow | undefined> {
-    return index < this.base.index || index > this.lastIndex ? undefined : (await this.#rows(index - this.base.index, 1))[0];
+    return index < this.base.index || index > this.lastIndex ? undefined : (await this.rows(index - this.base.index, 1))[0];
   }
 
   /** Returns the last row below an index, and the first row at or above it. In a cleaned segment, entries may be missing between them. */
@@ -203,7 +209,7 @@ export class Segment {
     let from: IndexRow | undefined;
     for (let [low, high] = [0, this.#rowCount]; low < high; ) {
       const middle = (low + high) >>> 1;
-      const row = must((await this.#rows(middle, 1))[0], 'the segment has the row', middle);
+      const row = await this.rowAt(middle);
       if (row.index < index) [before, low] = [row, middle + 1];
       else [from, high] = [row, middle];
     }
@@ -281,7 +287,7 @@ export class Segment {
   async visitHeaders(fromOffset: number, untilOffset: number, visit: HeaderVisitor): Promise<boolean> {
     const block = (await this.#loaded()).blockOfOffset(fromOffset);
     for (let at = (block ?? Number.POSITIVE_INFINITY) * BLOCK_ROWS; at < this.#rowCount; at += READ_ROWS) {
-      const rows = await this.#rows(at, READ_ROWS);
+      const rows = await this.rows(at, READ_ROWS);
       if ((rows[0]?.nextOffset ?? untilOffset) > untilOffset) return true;
       const batches = rows.filter((row) => isInLog(row) && row.nextOffset > fromOffset && row.nextOffset <= untilOffset);
       for (const run of headerRuns(batches)) if (!(await this.#visitRun(run, visit))) return false;
@@ -337,7 +343,7 @@ export class Segment {
   async readOfKind(kind: EntryKind, index: number, maxBytes: number): Promise<{ payloads: Uint8Array[]; nextIndex: number }> {
     const taken: IndexRow[] = [];
     let [bytes, nextIndex] = [0, index];
-    for (const row of await this.#rows(index - this.base.index, READ_ROWS)) {
+    for (const row of await this.rows(index - this.base.index, READ_ROWS)) {
       if (bytes >= maxBytes) break;
       nextIndex++;
       if (row.kind !== kind) continue;
@@ -350,12 +356,12 @@ export class Segment {
     return { payloads: taken.map((row) => this.#entryIn(row, span).payload), nextIndex };
   }
 
-  /** Yields all batches, verified, in runs of about `maxBytes` and at least one batch. */
-  async *batches(maxBytes: number): AsyncGenerator<BatchRows> {
+  /** Yields all batches from a row number on, verified, in runs of about `maxBytes` and at least one batch. */
+  async *batches(maxBytes: number, from = 0): AsyncGenerator<BatchRows> {
     let run: IndexRow[] = [];
     let bytes = 0;
-    for (let place = 0; place < this.#rowCount; place += READ_ROWS) {
-      for (const row of await this.#rows(place, READ_ROWS)) {
+    for (let place = from; place < this.#rowCount; place += READ_ROWS) {
+      for (const row of await this.rows(place, READ_ROWS)) {
         if (!isInLog(row)) continue;
         if (run.length > 0 && bytes + row.length > maxBytes) {
           yield await this.#batchRows(run);
@@ -379,7 +385,7 @@ export class Segment {
   async batchForTime(timestampMs: number): Promise<{ readonly baseOffset: number; readonly nextOffset: number } | undefined> {
     const block = (await this.#loaded()).blockOfTime(timestampMs);
     if (block === undefined) return undefined;
-    const row = (await this.#rows(block * BLOCK_ROWS, BLOCK_ROWS)).find((candidate) => candidate.maxTimestamp >= timestampMs);
+    const row = (await this.rows(block * BLOCK_ROWS, BLOCK_ROWS)).find((candidate) => candidate.maxTimestamp >= timestampMs);
     return row && { baseOffset: row.nextOffset - row.recordCount, nextOffset: row.nextOffset };
   }
 
@@ -398,6 +404,23 @@ export class Segment {
     let bytes = 0;
     for (const { name, length } of await this.#files.list()) if (!name.endsWith('.entries')) bytes += length;
     return bytes;
+  }
+
+  /** Returns the size of the batches, without loading the index. */
+  async batchBytes(): Promise<number> {
+    const files = await this.#files.list();
+    return files.find(({ name }) => name.endsWith('.log'))?.length ?? 0;
+  }
+
+  /** Returns the length of a file on the disk. */
+  storedBytes(extension: Extension): Promise<number> {
+    return this.#files.size(extension);
+  }
+
+  /** Returns where the last payload in each file ends, according to the rows. */
+  async payloadEnds(): Promise<{ readonly log: number; readonly control: number }> {
+    await this.#loaded();
+    return { log: this.logBytes, control: this.#controlBytes };
   }
 
   /** Closes the files. They reopen when needed. */
@@ -455,7 +478,7 @@ export class Segment {
   }
 
   /** Reads `count` rows, or all that follow if they are fewer. Fails if one is damaged. */
-  async #rows(from: number, count: number): Promise<IndexRow[]> {
+  async rows(from: number, count: number): Promise<IndexRow[]> {
     const wanted = Math.min(count, this.#rowCount - from);
     const rows = decodeRows(await this.#intactRows(from, wanted));
     if (rows.length < wanted) throw this.#corruptRow(from + rows.length);

@@ -197,6 +197,9 @@ describe('a retention check', () => {
     retention = new Retention({
       keptFrom: () => Number.POSITIVE_INFINITY,
       isKeptByLink: () => false,
+      partialRetention: () => 'never',
+      isDiskFull: () => false,
+      startsOf: async () => new Map(),
       partitions,
       segmentsOf: (topic, signal) => segmentsOf(topic, signal),
       environment,

@@ -200,6 +200,8 @@ export class FakePartitionLog implements PartitionLog {
   async dropBefore(): Promise<number> {
     return this.firstReplicableIndex;
   }
+  adoptStart(): void {}
+
   reclaimSoon(): void {}
   configure(): void {}
   segments(): [] {

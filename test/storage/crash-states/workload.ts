@@ -1,5 +1,5 @@
 /**
- * A seeded workload for a broker's disk. Replicas append, vote, truncate, commit, roll and clean segments, drop their oldest entries, and
+ * A seeded workload for a broker's disk. Replicas append, vote, truncate, commit, roll, clean and split segments, drop their oldest entries, and
  * are deleted and recreated, across restarts and power cuts. After-crash states of the disk are captured before its operations, as ALICE
  * does (OSDI '14). A workload that `holds` is that of a broker with many logs: small tails stay in memory and are carried from file to
  * file. With two seeds in three, they also go to shared files, and replicas start without a directory.
@@ -18,9 +18,16 @@ import { type Acknowledged, LOG_SETTINGS, startOf } from './model.ts';
 
 const REPLICAS = 3;
 const HOLDING_REPLICAS = 8;
-const WAL: StorageSettings = { walFileBytes: 32 * 1024, walFiles: 2 };
+const WAL: StorageSettings = { walFileBytes: 32 * 1024, walFiles: 2, splitsSegments: true };
 /** The frames are so small that carrying takes several, and the memory so small that it fills up. */
-const HOLDING: StorageSettings = { walFileBytes: 64 * 1024, walFiles: 2, walMaxFrameBytes: 2_048, manyLogs: 0, heldTailsMemory: 40_000 };
+const HOLDING: StorageSettings = {
+  walFileBytes: 64 * 1024,
+  walFiles: 2,
+  walMaxFrameBytes: 2_048,
+  manyLogs: 0,
+  heldTailsMemory: 40_000,
+  splitsSegments: true,
+};
 /** The shared files fill up too. */
 const SHARING: StorageSettings = { ...HOLDING, sharesFiles: true, heldTailsMemory: 12_000, sharedTailsBytes: 15_000 };
 /** The units in which file systems tear writes: a disk sector and a page. */
@@ -120,7 +127,8 @@ export class CrashWorkload {
     else if (choice < 70) await this.#vote(replica);
     else if (choice < 78) await this.#startAt(replica);
     else if (choice < 84) await replica.log?.flush();
-    else if (choice < 88) replica.log?.reclaimSoon();
+    else if (choice < 86) replica.log?.reclaimSoon();
+    else if (choice < 88) this.#storage?.setNearlyFull(true);
     else if (choice < 91) await this.#replace(replica);
     else if (choice < 94) await this.#restart();
     else if (choice < 98) await this.#clean(replica);

@@ -5,7 +5,9 @@ import type { BrokerId } from '../../../base/ids.ts';
 import { slicesOf } from '../../../base/slices.ts';
 import type { PartitionImage, TopicImage } from '../../../metadata/image.ts';
 import { SharedNotLeaderErrors } from '../../partition/not-leader.ts';
+import { reportedSizesOf } from '../../upkeep/partial-retention.ts';
 import { bytesBeforeTime, retainedLogOf } from '../../upkeep/retained-log.ts';
+import type { LeaderStart } from '../../upkeep/retention.ts';
 import { measuredSegments, type SegmentSize } from '../../upkeep/topic-retention.ts';
 import { type Call, type CallLimits, type CallOptions, withCallTimeout } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
@@ -114,10 +116,13 @@ async function describeLocal(
     };
     known = { ...known, leader: broker.config.nodeId, leaderEpoch: epoch, log };
     if (includeSegments) {
-      for await (const { nextOffset, sizeBytes, maxTimestamp } of measuredSegments(
-        await retainedLogOf(partition.replica.log, bytesBeforeTime),
-      ))
-        segments.push({ nextOffset, sizeBytes, maxTimestampMs: await maxTimestamp() });
+      const { retentionTopicBytes } = partition.retention;
+      let rule = retentionTopicBytes < 0 ? 'never' : broker.partialRetention(partition);
+      for await (const segment of measuredSegments(await retainedLogOf(partition.replica.log, bytesBeforeTime))) {
+        segments.push(...(await reportedSizesOf(segment, rule, retentionTopicBytes / topic.partitions.length)));
+        // Slices cost a read of all rows. A later segment gets its turn once it is the first.
+        rule = 'never';
+      }
     }
     return known;
   } catch (error) {
@@ -156,4 +161,14 @@ export async function segmentsOfTopic(
   const callOptions = { signal, timeoutMs: 0, forwarded: false };
   const { partitions } = await describeAtLeaders(cluster, callOptions, { name, includeSegments: true });
   return new Map(partitions.map(({ partition, log }) => [partition, log?.segments ?? []]));
+}
+
+/** Returns where a topic's logs start by partition, from the leaders that answer. */
+export async function startsOfTopic(cluster: ClusterContext, name: string, signal: AbortSignal): Promise<ReadonlyMap<number, LeaderStart>> {
+  const callOptions = { signal, timeoutMs: 0, forwarded: false };
+  const { topic, partitions } = await describeAtLeaders(cluster, callOptions, { name, includeSegments: false });
+  const starts = new Map<number, LeaderStart>();
+  for (const { partition, leaderEpoch, log } of partitions)
+    if (log !== undefined) starts.set(partition, { topicId: topic.topicId, leaderEpoch, logStartOffset: log.logStartOffset });
+  return starts;
 }

@@ -1,0 +1,64 @@
+/**
+ * Decides when retention deletes a part of a segment. It normally waits for whole segments, which cost nothing to drop. But a segment can
+ * be far larger than its partition's limit, and on a full disk no record arrives that would end it.
+ */
+import { BALANCER_LEVEL } from '../../metadata/feature-levels.ts';
+import type { MetadataView } from '../../metadata/image.ts';
+import type { RaftHost } from '../../raft/types.ts';
+import { MIN_FREED_BYTES, MIN_URGENTLY_FREED_BYTES } from '../../storage/log/splitter.ts';
+import type { Partition } from '../partition/partition.ts';
+import type { MeasuredSegment, SegmentSize } from './topic-retention.ts';
+
+/** The start of a log moves in steps of this fraction of a segment. */
+const SLICES = 256;
+/** Fewer for retention.topic.bytes, where every broker gets the slices of every partition. */
+const REPORTED_SLICES = 32;
+
+/**
+ * `never`: replicas cannot free a part of a segment yet. `if-mostly-expired`: only if that at least halves the log, which bounds the
+ * copying. `urgently`: the disk of a replica is nearly full.
+ */
+export type PartialRetention = 'never' | 'if-mostly-expired' | 'urgently';
+
+/** Returns the rule for a partition at this moment. */
+export function partialRetentionOf(metadata: MetadataView, host: Pick<RaftHost, 'lacksRoom'>, { replica }: Partition): PartialRetention {
+  if (metadata.image.featureLevel < BALANCER_LEVEL) return 'never';
+  const { voters, outgoing, learners } = replica.configuration;
+  return [...voters, ...outgoing, ...learners].some(({ brokerId }) => host.lacksRoom(brokerId)) ? 'urgently' : 'if-mostly-expired';
+}
+
+/**
+ * Returns the offsets inside a segment up to which its records have expired, in order, or none if they are not worth deleting yet. The
+ * segment is the first that has not expired as a whole. `logBytes` is its size together with all later segments. `hasExpired` gets each
+ * slice with the bytes of the segment up to the slice's end.
+ */
+export async function expiredEndsIn(
+  segment: Pick<MeasuredSegment, 'sizeBytes' | 'slices'>,
+  logBytes: number,
+  rule: PartialRetention,
+  hasExpired: (slice: SegmentSize, bytes: number) => boolean,
+): Promise<number[]> {
+  const minBytes = rule === 'urgently' ? MIN_URGENTLY_FREED_BYTES : Math.max(MIN_FREED_BYTES, logBytes / 2);
+  if (rule === 'never' || segment.sizeBytes < minBytes) return [];
+  const ends: number[] = [];
+  let expiredBytes = 0;
+  for (const slice of await segment.slices(SLICES)) {
+    if (!hasExpired(slice, expiredBytes + slice.sizeBytes)) break;
+    expiredBytes += slice.sizeBytes;
+    ends.push(slice.nextOffset);
+  }
+  return expiredBytes >= minBytes ? ends : [];
+}
+
+/**
+ * Returns a segment's size for retention.topic.bytes: in slices if it may be deleted in part, and otherwise as one. `fairBytes` is the
+ * topic's limit divided by its partitions.
+ */
+export async function reportedSizesOf(segment: MeasuredSegment, rule: PartialRetention, fairBytes: number): Promise<SegmentSize[]> {
+  const { nextOffset, sizeBytes } = segment;
+  const minBytes = rule === 'urgently' ? MIN_URGENTLY_FREED_BYTES : Math.max(MIN_FREED_BYTES, 2 * fairBytes);
+  const slices = rule === 'never' || sizeBytes < minBytes ? [] : await segment.slices(REPORTED_SLICES);
+  const inside = slices.filter((slice) => slice.nextOffset < nextOffset);
+  const restBytes = inside.reduce((rest, slice) => rest - slice.sizeBytes, sizeBytes);
+  return [...inside, { nextOffset, sizeBytes: restBytes, maxTimestampMs: await segment.maxTimestamp() }];
+}

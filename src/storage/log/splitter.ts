@@ -1,0 +1,181 @@
+/**
+ * Frees the deleted beginning of a log's first segment. It moves the entries that stay into new segments, one piece at a time from the end,
+ * until the first segment holds only deleted records and can be dropped like any other. Each piece is cut off the segment before the next
+ * is copied, so the disk needs room for one piece only. Docs: architecture/storage.md#splitting-a-segment.
+ */
+import { assert } from '../../base/assert.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { SegmentList } from '../segment/list.ts';
+import { isInLog } from '../segment/rows.ts';
+import type { Segment } from '../segment/segment.ts';
+import { type Cut, copyPiece, findCut, headOf, type Piece, truncateToHead } from '../segment/split.ts';
+import type { LogSnapshots } from '../snapshot/log-snapshots.ts';
+import type { LogContext } from './context.ts';
+import { SegmentReplaced } from './reader.ts';
+import type { LogWriter } from './writer.ts';
+
+/** A split costs a snapshot and a dozen syncs, so it must free this much. */
+export const MIN_FREED_BYTES = 8 << 20;
+/** The same while the disk is nearly full. */
+export const MIN_URGENTLY_FREED_BYTES = 64 << 10;
+/** The largest piece. After copying this much, a log also lets the others free their space. */
+const MAX_PIECE_BYTES = 64 << 20;
+/** Smaller pieces would make too many segments. If the disk lacks even this, the reserve is released (disk/reserved.ts). */
+const MIN_PIECE_BYTES = 1 << 20;
+/** The rest of the free space is for the writes of other logs, which must not fail. */
+const SHARE_OF_FREE_SPACE = 1 / 4;
+/** Both minimums shrink to this share of segment.bytes, for logs with small segments. */
+const SHARE_OF_SEGMENT = 1 / 4;
+
+export interface LogSplitterOptions {
+  readonly context: Pick<LogContext, 'disk' | 'directory' | 'checksums' | 'log' | 'damaged' | 'splitting'>;
+  readonly segments: SegmentList;
+  readonly snapshots: LogSnapshots;
+  readonly writer: LogWriter;
+  /** Kafka's segment.bytes. Read at each use. */
+  readonly segmentBytes: () => number;
+}
+
+/** `done`: the first segment can be dropped. `paused`: call again soon. `deferred`: the next retention check tries again. */
+export type SplitOutcome = 'done' | 'paused' | 'deferred';
+
+export class LogSplitter {
+  readonly #options: LogSplitterOptions;
+  readonly #closed = new AbortController();
+  #isSplitting = false;
+  #running: Promise<unknown> | undefined;
+  /** The last question that {@link isWorthwhile} declined. Every retention check asks it again, for thousands of logs. */
+  #declined: string | undefined;
+
+  constructor(options: LogSplitterOptions) {
+    this.#options = options;
+  }
+
+  /**
+   * Whether the records of the first segment below `start` should be freed. With room on the disk, a split never copies more than it
+   * frees.
+   */
+  async isWorthwhile(first: Segment, start: number): Promise<boolean> {
+    const { context, segmentBytes } = this.#options;
+    const { isUrgent } = context.splitting;
+    const minBytes = Math.min(isUrgent ? MIN_URGENTLY_FREED_BYTES : MIN_FREED_BYTES, segmentBytes() * SHARE_OF_SEGMENT);
+    const question = `${first.name} ${first.rowCount} ${start} ${isUrgent} ${minBytes}`;
+    if (question === this.#declined || this.#isPinned(first)) return false;
+    const answer = await this.#tracked(first, async () => {
+      const totalBytes = await first.batchBytes();
+      if (totalBytes < minBytes) return false;
+      const deleted = await deletedRows(first, start);
+      const freedBytes = deleted < first.rowCount ? (await first.rowAt(deleted)).position : totalBytes;
+      return freedBytes >= minBytes && (isUrgent || freedBytes >= totalBytes - freedBytes);
+    });
+    if (answer === false) this.#declined = question;
+    return answer === true;
+  }
+
+  /** Moves the entries from `start` on out of the first segment, which a durable snapshot must cover. Rejects only if the process must end. */
+  async split(start: number): Promise<SplitOutcome> {
+    assert(!this.#isSplitting, 'only one split of a log may run at a time', this.#options.context.directory);
+    this.#isSplitting = true;
+    try {
+      return await this.#split(start);
+    } finally {
+      this.#isSplitting = false;
+    }
+  }
+
+  async #split(start: number): Promise<SplitOutcome> {
+    const { segments, snapshots } = this.#options;
+    for (let copiedBytes = 0; ; ) {
+      const { first } = segments;
+      if (first === undefined || first !== segments.ofOffset(start)) return 'done';
+      if (first === segments.last || first.lastIndex >= snapshots.coveredBelow || this.#isPinned(first)) return 'deferred';
+      if (copiedBytes >= MAX_PIECE_BYTES) return 'paused';
+      const step = this.#splitOnce(first, start);
+      this.#running = step.catch(() => {});
+      const cut = await step;
+      if (cut === undefined) return 'deferred';
+      copiedBytes += cut.pieceBytes;
+    }
+  }
+
+  /** Aborts the current copy. Once this resolves, the log's files are no longer touched. */
+  async close(): Promise<void> {
+    this.#closed.abort();
+    await this.#running;
+  }
+
+  /** Returns undefined if the segment is left unchanged. */
+  async #splitOnce(segment: Segment, start: number): Promise<Cut | undefined> {
+    const { context, writer } = this.#options;
+    const copied = await this.#orUndefined(segment, async () => {
+      const deleted = await deletedRows(segment, start);
+      if (deleted === 0 || deleted === segment.rowCount) return undefined;
+      const cut = await findCut(segment, deleted, await this.#pieceBytes());
+      return { cut, piece: await copyPiece(context, segment, cut, this.#closed.signal) };
+    });
+    if (copied === undefined) return undefined;
+    const { cut, piece } = copied;
+    if (await writer.runExclusive(() => this.#replace(segment, cut, piece))) return cut;
+    await this.#orUndefined(segment, () => piece.abandon());
+    return undefined;
+  }
+
+  /**
+   * Runs with exclusive access to the files, so that no snapshot is opened and no segment is dropped or cleaned meanwhile. An error ends
+   * the process, because it is then unknown which files are valid (hazard B25).
+   */
+  async #replace(segment: Segment, cut: Cut, piece: Piece): Promise<boolean> {
+    const { context, segments } = this.#options;
+    if (this.#closed.signal.aborted || segments.first !== segment || this.#isPinned(segment)) return false;
+    segments.replace([segment], headOf(context, segment, cut), await piece.publish());
+    await segment.retire(new SegmentReplaced());
+    await truncateToHead(context, segment.base, cut);
+    return true;
+  }
+
+  async #pieceBytes(): Promise<number> {
+    const { context, segmentBytes } = this.#options;
+    const { freeBytes } = await context.disk.freeSpace(context.directory);
+    const minBytes = Math.min(MIN_PIECE_BYTES, segmentBytes() * SHARE_OF_SEGMENT);
+    return Math.max(minBytes, Math.min(freeBytes * SHARE_OF_FREE_SPACE, MAX_PIECE_BYTES, segmentBytes()));
+  }
+
+  /** Whether the segment is being read for a follower. */
+  #isPinned(segment: Segment): boolean {
+    return this.#options.snapshots.pinnedFrom <= segment.lastIndex;
+  }
+
+  /** Like {@link #orUndefined}, and {@link close} waits for it. */
+  #tracked<T>(segment: Segment, work: () => Promise<T>): Promise<T | undefined> {
+    const running = this.#orUndefined(segment, work);
+    this.#running = running;
+    return running;
+  }
+
+  /** Runs work that does not change the log. A failure loses nothing, so it is only reported. */
+  async #orUndefined<T>(segment: Segment, work: () => Promise<T>): Promise<T | undefined> {
+    const { context, segments } = this.#options;
+    try {
+      return await work();
+    } catch (error) {
+      if (this.#closed.signal.aborted || segments.first !== segment) return undefined;
+      if (error instanceof FlotillaError && error.code === 'STORAGE_ERROR') context.damaged(segment.base.index);
+      context.log.warn('segment.not-split', { directory: context.directory, error });
+      return undefined;
+    }
+  }
+}
+
+/** Returns the number of rows before the first batch that ends above `start`. */
+async function deletedRows(segment: Segment, start: number): Promise<number> {
+  let low = 0;
+  let high = segment.rowCount;
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((await segment.rowAt(middle)).nextOffset > start) high = middle;
+    else low = middle + 1;
+  }
+  // The last row of a cleaned segment may have no batch. The batch before it then stays too, since every piece needs one.
+  const isOnlyEndLeft = low > 0 && low < segment.rowCount && !isInLog(await segment.rowAt(low));
+  return isOnlyEndLeft ? low - 1 : low;
+}

@@ -1,0 +1,175 @@
+/**
+ * The file operations that split a closed segment in two. Its last entries are copied into a new segment, the **piece**, and are then cut
+ * off its own files. The rest is the **head**. Both are ordinary segments. docs/architecture/storage.md#splitting-a-segment says why a
+ * crash at any step loses nothing.
+ */
+import { must } from '../../base/assert.ts';
+import type { Disk } from '../../base/environment.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import { continuesChain } from '../../raft/core/append-check.ts';
+import type { LogPosition } from '../../raft/core/types.ts';
+import { withFile } from '../disk/files.ts';
+import type { Checksums } from '../payload.ts';
+import { CleanedSegment } from './cleaned.ts';
+import { ASIDE } from './directory.ts';
+import { type Extension, type SegmentName, segmentName } from './files.ts';
+import { INDEX_ROW_BYTES, type IndexRow, PayloadFile } from './rows.ts';
+import { Segment } from './segment.ts';
+
+/** The size of one read and write of a copy. */
+const COPY_BYTES = 1 << 20;
+const SCAN_ROWS = 4096;
+
+export interface SegmentDirectory {
+  readonly disk: Disk;
+  readonly directory: string;
+  readonly checksums: Checksums;
+}
+
+/** Where a segment is split. */
+export interface Cut {
+  /** The number of rows that stay in the head. At least one. */
+  readonly headRows: number;
+  readonly lastOfHead: IndexRow;
+  /** The head's length in each payload file. A file is missing here if the piece has nothing in it. */
+  readonly headBytes: { readonly log?: number; readonly control?: number };
+  /** The size of the piece's files. */
+  readonly pieceBytes: number;
+}
+
+/** A copy that is durable, but that recovery would still remove. */
+export interface Piece {
+  /** Durably gives the rows file its final name. */
+  publish(): Promise<Segment>;
+  /** Removes the copy. Do not call it after {@link publish}. */
+  abandon(): Promise<void>;
+}
+
+/** Returns the cut after which the last rows take `wantedBytes`, or less if that would leave the head fewer than `minHeadRows`. */
+export async function findCut(segment: Segment, minHeadRows: number, wantedBytes: number): Promise<Cut> {
+  const headBytes: { log?: number; control?: number } = {};
+  let headRows = segment.rowCount;
+  let pieceBytes = 0;
+  // A piece always gets a batch, because recovery notices an unfinished split of a cleaned segment by the length of its `.log`.
+  const needsMore = () => headRows > minHeadRows && (pieceBytes < wantedBytes || headBytes.log === undefined);
+  while (needsMore()) {
+    const from = Math.max(minHeadRows, headRows - SCAN_ROWS);
+    for (const row of (await segment.rows(from, headRows - from)).toReversed()) {
+      if (!needsMore()) break;
+      if (row.file === PayloadFile.log) headBytes.log = row.position;
+      else if (row.file === PayloadFile.control && row.length > 0) headBytes.control = row.position;
+      pieceBytes += INDEX_ROW_BYTES + row.length;
+      headRows--;
+    }
+  }
+  return { headRows, lastOfHead: await segment.rowAt(headRows - 1), headBytes, pieceBytes };
+}
+
+/**
+ * Copies and verifies the entries after the cut. The segment is not changed. If it fails, the copy is removed.
+ * @throws STORAGE_ERROR if one of the entries is damaged.
+ */
+export function copyPiece(files: SegmentDirectory, segment: Segment, cut: Cut, signal: AbortSignal): Promise<Piece> {
+  const { index, nextOffset } = cut.lastOfHead;
+  const name = { index: index + 1, offset: nextOffset, generation: segment.base.generation };
+  return segment.cleaned ? copyBatches(files, segment, cut, name, signal) : copyEntries(files, segment, cut, name, signal);
+}
+
+async function copyEntries(files: SegmentDirectory, source: Segment, cut: Cut, name: SegmentName, signal: AbortSignal): Promise<Piece> {
+  const { disk, directory, checksums } = files;
+  const open = () => new Segment(disk, directory, checksums, name, undefined, ASIDE);
+  // An earlier attempt may have failed to remove its files.
+  await open().remove();
+  const copy = open();
+  const abandon = async () => void (await copy.remove());
+  try {
+    let previous: LogPosition = cut.lastOfHead;
+    while (cut.headRows + copy.rowCount < source.rowCount) {
+      signal.throwIfAborted();
+      const entries = await source.readRows(cut.headRows + copy.rowCount, COPY_BYTES);
+      for (const entry of entries) {
+        if (!continuesChain(previous, entry))
+          throw new FlotillaError('STORAGE_ERROR', `${directory}: entry ${entry.index} does not continue the log. Check this disk.`);
+        previous = entry;
+      }
+      await copy.append(entries);
+    }
+    await copy.sync();
+    await copy.close();
+  } catch (error) {
+    await abandon();
+    throw error;
+  }
+  const publish = async () => {
+    const rowsPath = `${directory}/${copy.name}.entries`;
+    await disk.rename(`${rowsPath}${ASIDE}`, rowsPath);
+    await disk.syncDirectory(directory);
+    return new Segment(disk, directory, checksums, name, { rows: copy.rowCount });
+  };
+  return { publish, abandon };
+}
+
+async function copyBatches(files: SegmentDirectory, source: Segment, cut: Cut, name: SegmentName, signal: AbortSignal): Promise<Piece> {
+  const copy = await CleanedSegment.begin(files.disk, files.directory, files.checksums, name);
+  try {
+    for await (const { rows, bytes } of source.batches(COPY_BYTES, cut.headRows)) {
+      signal.throwIfAborted();
+      await copy.add(rows, bytes);
+    }
+    const last = must(await source.lastRow(), 'a segment to split has entries');
+    await copy.finish(last);
+    return { publish: () => copy.publish(last), abandon: () => copy.abandon() };
+  } catch (error) {
+    await copy.abandon();
+    throw error;
+  }
+}
+
+/** Returns the head as a segment. It uses the files of `segment`, and reads nothing beyond the cut. */
+export function headOf({ disk, directory, checksums }: SegmentDirectory, segment: Segment, { headRows, lastOfHead }: Cut): Segment {
+  const { index, term, nextOffset, chainHigh, chainLow } = lastOfHead;
+  const end = { index, term, nextOffset, chainHigh, chainLow };
+  return new Segment(disk, directory, checksums, { ...segment.base }, segment.cleaned ? { rows: headRows, end } : { rows: headRows });
+}
+
+/**
+ * Durably shortens the files of a segment to its head. The piece must be durable under its final name.
+ *
+ * An uncleaned segment ends where the next one begins. Its rows go last, because their excess tells recovery to finish this step. A cleaned
+ * segment ends with its last row, so its rows go first.
+ */
+export async function truncateToHead(
+  { disk, directory }: SegmentDirectory,
+  name: SegmentName,
+  { headRows, headBytes }: Pick<Cut, 'headRows' | 'headBytes'>,
+): Promise<void> {
+  const lengths: Partial<Record<Extension, number>> = { ...headBytes, entries: headRows * INDEX_ROW_BYTES };
+  const order: readonly Extension[] = name.generation > 0 ? ['entries', 'log'] : ['log', 'control', 'entries'];
+  for (const extension of order) {
+    const length = lengths[extension];
+    if (length === undefined) continue;
+    await withFile(disk, `${directory}/${segmentName(name)}.${extension}`, async (file) => {
+      if ((await file.size()) > length) await file.truncate(length);
+      await file.sync();
+    });
+  }
+}
+
+/**
+ * Finishes the split of a closed segment whose files a crash has left longer than its rows say. Does nothing for any other segment.
+ * @throws STORAGE_ERROR if its rows are damaged.
+ */
+export async function finishSplit(files: SegmentDirectory, segment: Segment): Promise<void> {
+  const stored = await segment.storedBytes(segment.cleaned ? 'log' : 'entries');
+  const last = segment.cleaned ? await segment.lastRow() : undefined;
+  const expected = last === undefined ? segment.rowCount * INDEX_ROW_BYTES : last.position + last.length;
+  if (stored <= expected) return;
+  const headBytes: { log?: number; control?: number } = {};
+  const { log, control } = await segment.payloadEnds();
+  const path = `${files.directory}/${segment.name}`;
+  if (await files.disk.exists(`${path}.log`)) headBytes.log = log;
+  if (await files.disk.exists(`${path}.control`)) headBytes.control = control;
+  // After a kill, the piece's name may be only in the page cache.
+  await files.disk.syncDirectory(files.directory);
+  await truncateToHead(files, segment.base, { headRows: segment.rowCount, headBytes });
+}
