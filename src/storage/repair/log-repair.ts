@@ -54,7 +54,13 @@ export class SegmentsRepair implements LogRepair {
 
   async check(firstIndex: number, paced: (bytes: number) => Promise<void>): Promise<readonly Damage[]> {
     const { log } = this.#options;
-    const found = this.#segment(firstIndex);
+    let found = this.#segment(firstIndex);
+    // During a split, the files of the first segment are longer than the segment. In a cleaned one, that would look like damage.
+    if (found?.before === undefined && this.isCleaned(firstIndex)) {
+      await log.runExclusive(async () => {
+        found = this.#segment(firstIndex);
+      });
+    }
     if (found === undefined) return [];
     const damages: Damage[] = [];
     const report = (damage: Damage) => void damages.push(damage);
