@@ -163,9 +163,10 @@ export interface PartitionLog {
   reclaimSoon(): void;
   /**
    * Moves the start to one that the leader has committed, but at most to the log's end. It is for a follower that cannot receive the entry
-   * with that start, because it has no room for the batches before the entry.
+   * with that start, because it has no room for the batches before the entry. The local start of a tiered log moves in the same way, but
+   * at most to the end of what this log knows to be in the bucket.
    */
-  adoptStart(committedStart: number): void;
+  adoptStart(committedStart: number, committedLocalStart?: number): void;
   /** Returns the segments in order. The last one includes the entries that are not written yet, and may have no files. */
   segments(): readonly StoredSegment[];
   /** Returns the segments that may be cleaned, in order from the first: those cleaned before, followed by the dirty ones. */

@@ -75,6 +75,8 @@ export interface LeaderStart {
   readonly topicId: TopicId;
   readonly leaderEpoch: number;
   readonly logStartOffset: number;
+  /** 0 if the partition is not tiered. */
+  readonly localStartOffset: number;
 }
 
 export interface RetentionOptions {
@@ -169,7 +171,8 @@ export class Retention {
     const starts = await this.#options.startsOf(topic, signal);
     for (const { topicId, partition, leaderEpoch, replica } of replicas) {
       const start = starts.get(partition);
-      if (start?.topicId === topicId && start.leaderEpoch === leaderEpoch) replica.log.adoptStart(start.logStartOffset);
+      if (start?.topicId === topicId && start.leaderEpoch === leaderEpoch)
+        replica.log.adoptStart(start.logStartOffset, start.localStartOffset);
     }
   }
 

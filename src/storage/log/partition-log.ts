@@ -66,6 +66,8 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   #terms: readonly LogTerm[];
   #configuration: { readonly index: number; readonly configuration: Configuration; readonly payload: Uint8Array } | undefined;
   #logStartOffset: number;
+  /** See {@link adoptStart}. It need not be durable, because the first segment's offset takes its place once space is freed. */
+  #adoptedLocalStart = 0;
   #tombstoneFloor: number;
   /** The position of the last entry, written or not. Holding the entry itself would keep the whole frame that it arrived in alive. */
   #last: LogPosition;
@@ -111,7 +113,8 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   /** A replica that got a snapshot lacks segments before it has the entry that dropped them. */
   get localStartOffset(): number {
     const { remote, logStartOffset } = this;
-    return remote === undefined ? logStartOffset : Math.max(logStartOffset, remote.localStartOffset, this.#firstStoredOffset);
+    if (remote === undefined) return logStartOffset;
+    return Math.max(logStartOffset, remote.localStartOffset, this.#adoptedLocalStart, this.#firstStoredOffset);
   }
 
   get #firstStoredOffset(): number {
@@ -297,8 +300,13 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     if (!this.#closed) this.#context.writer.reclaimSoon(this);
   }
 
-  adoptStart(committedStart: number): void {
-    if (!this.#closed) this.#startAt(Math.min(committedStart, this.nextOffset));
+  adoptStart(committedStart: number, committedLocalStart = 0): void {
+    if (this.#closed) return;
+    this.#startAt(Math.min(committedStart, this.nextOffset));
+    const localStart = Math.min(committedLocalStart, this.remote?.endOffset ?? 0);
+    if (localStart <= this.localStartOffset) return;
+    this.#adoptedLocalStart = localStart;
+    this.reclaimSoon();
   }
 
   /** Frees the records below the start, and returns their bytes. What cannot be freed now stays until the next call. */

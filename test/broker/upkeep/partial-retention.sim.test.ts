@@ -86,8 +86,11 @@ describe('on full disks, a partition of one segment', () => {
   });
 });
 
-it('frees the disk of a follower that is too full to receive the entry with the new start', async () => {
-  await using cluster = await withOneSegment();
+it.each([
+  ['retention.bytes', {}],
+  ['local.retention.bytes', { 'remote.storage.enable': 'true', 'local.retention.ms': '1d' }],
+])('a lower %s frees the disk of a follower that is too full to receive the entry with the new start', async (key, configs) => {
+  await using cluster = await withOneSegment(configs);
   const leaderId = await cluster.world.leaderOf(cluster.topic);
   const id = BROKERS.find((other) => other !== leaderId) as number;
   const follower = await cluster.partition(id);
@@ -97,7 +100,7 @@ it('frees the disk of a follower that is too full to receive the entry with the 
   await append(cluster, 8);
   await cluster.run(2_000);
   expect(follower.logEndOffset).toBeLessThan(RECORDS + 10);
-  await cluster.set({ 'retention.bytes': `${20 * RECORD_BYTES}` });
+  await cluster.set({ [key]: `${20 * RECORD_BYTES}` });
   await cluster.until(() => follower.log.nextOffset === RECORDS + 10 && follower.log.sizeBytes < 22 * RECORD_BYTES);
   expect(follower.logStartOffset).toBe((await cluster.partition()).logStartOffset);
 });

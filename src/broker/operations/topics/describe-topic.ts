@@ -168,7 +168,10 @@ export async function startsOfTopic(cluster: ClusterContext, name: string, signa
   const callOptions = { signal, timeoutMs: 0, forwarded: false };
   const { topic, partitions } = await describeAtLeaders(cluster, callOptions, { name, includeSegments: false });
   const starts = new Map<number, LeaderStart>();
-  for (const { partition, leaderEpoch, log } of partitions)
-    if (log !== undefined) starts.set(partition, { topicId: topic.topicId, leaderEpoch, logStartOffset: log.logStartOffset });
+  for (const { partition, leaderEpoch, log } of partitions) {
+    if (log === undefined) continue;
+    const localStartOffset = log.tiers?.localStartOffset ?? 0;
+    starts.set(partition, { topicId: topic.topicId, leaderEpoch, logStartOffset: log.logStartOffset, localStartOffset });
+  }
   return starts;
 }
