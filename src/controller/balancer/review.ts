@@ -57,7 +57,8 @@ export function* reviewCluster(options: ReviewOptions): Sliced<Review> {
   const waitingFor =
     (counts.unmeasured > 0 ? 'the sizes of the partitions' : undefined) ??
     (obstacles.awaitsFreedSpace ? 'deleted replicas to free their space' : undefined) ??
-    scope.waitingFor;
+    scope.waitingFor ??
+    (counts.catchingUp > 0 && scope.upTo !== 'restore' ? 'replicas to catch up' : undefined);
   const dataBrokers = [...survey.capacities].filter(([brokerId]) => image.brokers.get(brokerId)?.roles.broker);
   const report = {
     mode,

@@ -71,6 +71,8 @@ export interface SurveyCounts {
   requested: number;
   /** Those that need a repair, but whose size no broker has reported yet. */
   unmeasured: number;
+  /** Those that cannot move yet, because a replica on a live broker is not in sync. */
+  catchingUp: number;
   pinned: number;
 }
 
@@ -86,7 +88,7 @@ export function* surveyCluster(options: SurveyOptions): Sliced<Survey> {
   const { image, reports } = options;
   const capacities = yield* measureBrokers(image, reports);
   const effort = new Effort();
-  const counts: SurveyCounts = { moving: 0, copying: 0, repairing: 0, requested: 0, unmeasured: 0, pinned: 0 };
+  const counts: SurveyCounts = { moving: 0, copying: 0, repairing: 0, requested: 0, unmeasured: 0, catchingUp: 0, pinned: 0 };
   const partitions: PlannerPartition[] = [];
   const overflowing: PartitionOfTopic[] = [];
   const cancelledBytes = new Map<string, number>();
@@ -103,6 +105,7 @@ export function* surveyCluster(options: SurveyOptions): Sliced<Survey> {
         repair = undefined;
       }
       if (partition.pinned) counts.pinned++;
+      if (isWhole && partition.target === undefined && partition.lagging !== undefined) counts.catchingUp++;
       if (partition.target !== undefined) {
         countMove(counts, image, partition);
         if (overflows(options, capacities, cancelledBytes, { topic, partition }, bytes)) overflowing.push({ topic, partition });
