@@ -16,6 +16,7 @@ import { nodeEnvironment } from '../../src/platform/environment.ts';
 import { FakeGroup, MemoryStateStore, neverAborted } from '../../test/rsm/fakes.ts';
 
 const HEARTBEAT_MS = 1_000;
+const COMMIT_MS = 2;
 const MOVE_MS = 1_000;
 const RACKS = 5;
 const GB = 1e9;
@@ -103,6 +104,9 @@ export class MockCluster implements AsyncDisposable {
     group.elect(replica);
     await nextTurn();
     const cluster = new MockCluster(metadata, controller);
+    // As in a real quorum, an entry commits in a later turn of the event loop.
+    group.autoCommit = false;
+    cluster.#timers.add(setInterval(() => group.commit(), COMMIT_MS));
     metadata.subscribe(({ changedReplicas }) => {
       for (const { topic, partition } of changedReplicas) cluster.#noticeChange(topic.topicId, partition.partition);
     });

@@ -20,7 +20,7 @@ export async function notePauses(figures: Figures, { brokers, partitions, situat
 
   // Each situation adds to those before it, because their moves take far longer than it lasts.
   const situations: Record<string, () => void | Promise<void>> = {
-    'a steady cluster': () => {},
+    'topics are new': () => {},
     'brokers join': async () => {
       while (cluster.brokers.length < brokers) await cluster.join();
     },

@@ -479,7 +479,7 @@ export class QuorumController implements Controller {
   }
 
   #tick(): void {
-    const { environment, settings, logger } = this.#options;
+    const { environment, settings } = this.#options;
     const now = environment.monotonicMs();
     const image = this.#runtime.state;
     if (this.#hasFormerAddresses) this.#tryToForgetAddresses();
@@ -487,22 +487,25 @@ export class QuorumController implements Controller {
     if (lostControllerRecords(image).length > 0) {
       void this.#decide('replace lost controllers', (newest) => ({ records: lostControllerRecords(newest), response: undefined }));
     }
-    for (const { brokerId, fenced } of image.brokers.values()) {
-      if (fenced || !this.#sessions.isExpired(brokerId, now, this.#options.isBusy(brokerId))) continue;
-      logger.warn('broker.fenced', {
-        advice: 'The broker sent no heartbeat within broker.session.timeout.ms.',
-        broker: brokerId,
-        timeoutMs: settings.brokerSessionTimeoutMs,
-      });
-      void this.#decide(`fence broker ${brokerId}`, (newest) => {
-        const lost = newest.brokers.get(brokerId)?.fenced === false && !this.#sessions.isLive(brokerId, environment.monotonicMs());
-        return { records: lost ? [{ type: 'fenceBroker', brokerId }] : [], response: undefined };
-      });
-    }
+    this.#fenceExpired(image, now);
     this.#sessions.watch(image.brokers.keys(), now);
     this.#balancer?.tick(this.#runtime.newest);
     this.#balanceLeaders(image, now);
     this.#timer = environment.after(Math.min(MAX_TICK_MS, settings.brokerSessionTimeoutMs / 4), () => this.#tick());
+  }
+
+  /** Fences all brokers whose sessions have expired in one entry, because applying such an entry looks at every partition. */
+  #fenceExpired({ brokers }: MetadataImage, now: number): void {
+    const { settings, logger, isBusy } = this.#options;
+    const unfenced = [...brokers.values()].filter(({ fenced }) => !fenced).map(({ brokerId }) => brokerId);
+    const expired = unfenced.filter((brokerId) => this.#sessions.isExpired(brokerId, now, isBusy(brokerId)));
+    if (expired.length === 0) return;
+    const advice = 'The broker sent no heartbeat within broker.session.timeout.ms.';
+    for (const broker of expired) logger.warn('broker.fenced', { advice, broker, timeoutMs: settings.brokerSessionTimeoutMs });
+    void this.#decide(`fence broker ${expired.join(', ')}`, (newest) => {
+      const lost = expired.filter((brokerId) => newest.brokers.get(brokerId)?.fenced === false && !this.#isLive(brokerId));
+      return { records: lost.map((brokerId) => ({ type: 'fenceBroker', brokerId })), response: undefined };
+    });
   }
 
   #balanceLeaders(image: MetadataImage, now: number): void {

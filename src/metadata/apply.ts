@@ -18,7 +18,7 @@ import {
   type ReplicaAssignment,
   type TopicImage,
 } from './image.ts';
-import { withLagging, withoutBroker } from './lagging.ts';
+import { withLagging, withoutBrokers } from './lagging.ts';
 import { applyLinkRecord } from './links.ts';
 import { asCreated, committed, failed, leavingOf, recovered, restarted, targeted, withoutTarget } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
@@ -61,7 +61,10 @@ export const emptyImage: MetadataImage = {
 /** Applies the records of the entry at `index`. For an entry without metadata records, `records` is empty. */
 export function applyRecords(image: MetadataImage, index: number, records: readonly MetadataRecord[]): MetadataDelta {
   const draft = new ImageBuilder(image);
-  for (const record of records) draft.apply(record);
+  // The brokers of a rack are fenced together, and one pass over the partitions serves them all.
+  const fenced = records.flatMap((record) => (record.type === 'fenceBroker' ? record.brokerId : []));
+  if (fenced.length > 0 && fenced.length === records.length) draft.fence(fenced);
+  else for (const record of records) draft.apply(record);
   return draft.finish(index);
 }
 
@@ -153,8 +156,7 @@ class ImageBuilder {
         this.#register(record);
         return;
       case 'fenceBroker':
-        this.#changeBroker(record.brokerId, { fenced: true });
-        this.#fallOutOfSync(record.brokerId);
+        this.fence([record.brokerId]);
         return;
       case 'unfenceBroker':
         this.#changeBroker(record.brokerId, { fenced: false });
@@ -353,15 +355,21 @@ class ImageBuilder {
     // The state that an operator set carries over to the broker's next process and next disk.
     this.#setBroker({ ...registration, fenced: false, state: before?.state ?? 'active', roles: ALL_ROLES });
     const isSameProcess = before?.directoryId === registration.directoryId && before.incarnation === registration.incarnation;
-    if (before !== undefined && !isSameProcess) this.#fallOutOfSync(registration.brokerId);
+    if (before !== undefined && !isSameProcess) this.#fallOutOfSync([registration.brokerId]);
   }
 
-  /** The one change whose cost grows with the cluster. It saves a record for each of the broker's replicas. */
-  #fallOutOfSync(brokerId: BrokerId): void {
+  fence(brokerIds: readonly BrokerId[]): void {
+    for (const brokerId of brokerIds) this.#changeBroker(brokerId, { fenced: true });
+    this.#fallOutOfSync(brokerIds);
+  }
+
+  /** The one change whose cost grows with the cluster. It saves a record for each of the brokers' replicas. */
+  #fallOutOfSync(brokerIds: readonly BrokerId[]): void {
     if (this.#featureLevel < KAFKA_PARITY_LEVEL) return;
+    const away = new Set(brokerIds);
     for (const { topicId, partitions } of this.#topics.values()) {
       for (const current of this.#partitions.get(topicId) ?? partitions)
-        this.#changeLagging(topicId, current, withoutBroker(current, brokerId));
+        this.#changeLagging(topicId, current, withoutBrokers(current, away));
     }
   }
 

@@ -39,11 +39,12 @@ export function withLagging(partition: PartitionImage, brokers: readonly BrokerI
   return rest;
 }
 
-/** The partition after a broker was fenced or has restarted. A sole replica has no leader to lag behind. */
-export function withoutBroker(partition: PartitionImage, away: BrokerId): PartitionImage {
-  const { replicas, lagging } = partition;
-  if (replicas.length === 1 || !replicas.some(({ brokerId }) => brokerId === away)) return partition;
-  return withLagging(partition, [...(lagging ?? []), away]);
+/** The partition after brokers were fenced or have restarted. A sole replica has no leader to lag behind. */
+export function withoutBrokers(partition: PartitionImage, away: ReadonlySet<BrokerId>): PartitionImage {
+  const { replicas, lagging = [] } = partition;
+  if (replicas.length === 1 || !replicas.some(({ brokerId }) => away.has(brokerId))) return partition;
+  const affected = replicas.map(({ brokerId }) => brokerId).filter((brokerId) => away.has(brokerId));
+  return withLagging(partition, [...lagging, ...affected]);
 }
 
 export function sameLagging({ lagging: a }: Pick<PartitionImage, 'lagging'>, { lagging: b }: Pick<PartitionImage, 'lagging'>): boolean {
