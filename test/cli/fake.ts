@@ -343,7 +343,7 @@ export class FakeCluster {
     const partitions = logs.map((_, partition) => {
       const held = this.#heldBy(name, partition, replicas);
       const recoveries = this.recovered.get(`${name}/${partition}`) ?? [];
-      const pin = this.pinned.has(`${name}/${partition}`) ? { pinned: true } : {};
+      const pin = this.pinned.has(`${name}/${partition}`) ? { pinned: true as const } : {};
       return { partition, leader: this.led.get(`${name}/${partition}`) ?? held[0]!, leaderEpoch: 7, replicas: held, recoveries, ...pin };
     });
     return { name, topicId: this.#idOf(name), partitions, configs };
