@@ -24,13 +24,15 @@
  *   20 to 26 are in ids/changes.ts
  *   40 to 44 are in schedules/changes.ts
  *   50 is in mirror.ts
- *   51 to 54 are in copy/changes.ts.
+ *   51 to 54 are in copy/changes.ts
+ *   60 is in expired-positions.ts.
  *
  * Offsets are ascending: varint runs, and for each: varint offsets skipped since the previous run (or since 0), varint length.
  * Times are milliseconds since the epoch.
  */
 import { type BodyCodecs, type ByteReader, type ByteWriter, recordCodec } from '../rsm/codec.ts';
 import { type CopyChange, copyBodies } from './copy/changes.ts';
+import { type ExpiryChange, expiryBodies } from './expired-positions.ts';
 import { type IdChange, idBodies } from './ids/changes.ts';
 import { type MirrorChange, mirrorBodies } from './mirror.ts';
 import { type ScheduleChange, scheduleBodies } from './schedules/changes.ts';
@@ -84,8 +86,10 @@ export type QueueChange =
   | IdChange
   | ScheduleChange
   | MirrorChange
+  | ExpiryChange
   /** The group begins at the offset, and forgets all earlier state but its losses. */
   | { readonly type: 'started'; readonly groupId: string; readonly offset: number; readonly partitionCount: number }
+  /** The group's state is forgotten, or its position if it has expired. */
   | { readonly type: 'removed'; readonly groupId: string }
   /** The log begins at the offset. */
   | { readonly type: 'trimmed'; readonly offset: number }
@@ -112,6 +116,7 @@ const bodies: BodyCodecs<EntryChange> = {
   ...scheduleBodies,
   ...mirrorBodies,
   ...copyBodies,
+  ...expiryBodies,
   started: {
     number: 1,
     write: (w, c) => w.string(c.groupId).varint(c.offset).varint(c.partitionCount),

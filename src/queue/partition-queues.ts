@@ -2,6 +2,7 @@
 import { NONE } from '../base/lists.ts';
 import type { QueueChange } from './changes.ts';
 import type { CopyPosition } from './copy/changes.ts';
+import type { ExpiredPosition } from './expired-positions.ts';
 import { isIdChange } from './ids/changes.ts';
 import { JobIds } from './ids/job-ids.ts';
 import type { MirrorState } from './mirror.ts';
@@ -31,6 +32,8 @@ export interface Tail {
 export class PartitionQueues {
   /** By group id. */
   readonly groups = new Map<string, QueueState>();
+  /** By group id. No group is both here and in `groups`. */
+  readonly expired = new Map<string, ExpiredPosition>();
   /** In the order of their offsets. */
   holds: readonly Hold[] = [];
   /** Undefined until a record has a job id. */
@@ -87,8 +90,14 @@ export class PartitionQueues {
       state.losses = this.groups.get(change.groupId)?.lossesAfterReset();
       state.fence = this.fence;
       this.groups.set(change.groupId, state);
-    } else if (change.type === 'removed') this.groups.delete(change.groupId);
-    else if (change.type === 'trimmed') for (const state of this.groups.values()) state.trim(change.offset);
+      this.expired.delete(change.groupId);
+    } else if (change.type === 'removed') {
+      this.groups.delete(change.groupId);
+      this.expired.delete(change.groupId);
+    } else if (change.type === 'expired') {
+      this.groups.delete(change.groupId);
+      this.expired.set(change.groupId, { offset: change.offset, partitionCount: change.partitionCount });
+    } else if (change.type === 'trimmed') for (const state of this.groups.values()) state.trim(change.offset);
     else if (change.type === 'trimmedAt')
       for (const state of this.groups.values()) state.trim(change.offset, change.atMs, this.ids?.skipped);
     else if (change.type === 'counted') this.groups.get(change.groupId)?.countLosses(change.sinceMs);

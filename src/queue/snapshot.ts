@@ -20,6 +20,7 @@ import { lengthOf } from '../base/bytes.ts';
 import { ByteReader, ByteWriter, UnknownRecordError } from '../rsm/codec.ts';
 import type { Cause } from './changes.ts';
 import { copySections } from './copy/sections.ts';
+import { expiredSection } from './expired-section.ts';
 import { fenceSections } from './fence.ts';
 import { idsSection } from './ids/section.ts';
 import type { Losses, Tally } from './losses.ts';
@@ -56,6 +57,7 @@ const SECTIONS: readonly SnapshotSection[] = [
   schedulesSection,
   mirrorSection,
   ...copySections,
+  expiredSection,
 ];
 
 /** Puts the queues in front of the producer state. */

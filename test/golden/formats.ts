@@ -67,6 +67,7 @@ import { linkFormats } from './links.ts';
 import { NUMBERED_FRAMES } from './numbered-frames.ts';
 import { offsetsLogFormats } from './offsets-log.ts';
 import { placementFormats } from './placements.ts';
+import { queueExpiryFormats } from './queue-expiry.ts';
 import { fenceFormats } from './queue-fences.ts';
 import { queueFormats } from './queues.ts';
 import { restartFormats } from './restarts.ts';
@@ -209,6 +210,7 @@ export const formats: readonly Format[] = [
   ...streamsGroupFormats,
   ...jobIdFormats,
   ...fenceFormats,
+  ...queueExpiryFormats,
   ...scheduleFormats,
   {
     name: 'record-batch-v2',

@@ -133,7 +133,8 @@ function noWorker(queues: readonly QueueDescription[], nowMs: number): Component
     summary: `has ${many(count, 'waiting job')} and no worker`,
     cause: `No worker takes the jobs of ${first.topic}.`,
     place: placeIfKnown(first, first.startOffset),
-    remedy: 'Start a worker. If the queue is not used any more, remove it with `flotilla queue delete`.',
+    remedy:
+      'Start a worker. If the queue is not used any more, run `flotilla queue delete TOPIC GROUP`. To let all abandoned queues expire with their jobs, run `flotilla config set cluster group.share.expire.unfinished=true`.',
   };
 }
 

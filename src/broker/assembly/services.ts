@@ -18,6 +18,7 @@ import { StreamsGroupOperations } from '../operations/groups/streams-groups.ts';
 import { StreamsTopics } from '../operations/groups/streams-topics.ts';
 import { ProducerIds } from '../operations/produce/producer-ids.ts';
 import { Deliveries } from '../operations/queues/deliveries.ts';
+import { QueueExpiry } from '../operations/queues/expiry.ts';
 import { JobOperations } from '../operations/queues/jobs.ts';
 import { ShareGroupOperations } from '../operations/queues/share-groups.ts';
 import { SchemaOperations } from '../operations/schemas.ts';
@@ -122,6 +123,9 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
   addHandlers(all, operations);
   serveFlows(all, operations);
   hosted.schedules.serve();
+  const expiry = new QueueExpiry({ ...queues, coordinators, clock: hosted.clock, shareGroups: operations.shareGroups });
+  // The other parts have started by now, and a broker that is stopping may already have stopped them.
+  if (!stopping.aborted) assemblyContext.parts.add('expired queues', expiry).start();
   serveLinks(all);
   return operations;
 }
@@ -170,7 +174,7 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
     ...securityHandlers(security.context),
     ...ofGroups.unary,
     ...workerHandlers(context, deliveries, shareGroups),
-    ...queueAdminHandlers(operations),
+    ...queueAdminHandlers(operations, hosted.queues),
     ...jobHandlers(operations),
     ...restoreHandlers(restoring, hosted.others, seeder),
     ...scheduleHandlers(context, hosted.schedules, all.membership.offsetsTopic),

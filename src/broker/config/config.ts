@@ -400,7 +400,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[], budgetS
       },
       connections: connectionConfig(number, list),
       groups: groupConfig(number, text('group.consumer.migration.policy') ?? ''),
-      queues: queueConfig(number, text('errors.deadletterqueue.topic.name.prefix') ?? ''),
+      queues: queueConfig(number, text),
       http: httpConfig(values),
       clientMetrics: clientMetricsConfig(number, text),
       remote: remoteConfig(values),

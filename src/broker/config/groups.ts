@@ -31,7 +31,7 @@ export const groupKeys = [
     max: INT32_MAX,
     isBound: true,
     dynamic: true,
-    doc: 'How many minutes committed offsets are kept after their group becomes empty, or after the group stops consuming their topic.',
+    doc: 'How many minutes committed offsets are kept after their group becomes empty, or after the group stops consuming their topic. A queue can expire after this time without a worker.',
   },
   {
     key: 'offsets.retention.check.interval.ms',
@@ -40,7 +40,7 @@ export const groupKeys = [
     min: 1,
     max: INT32_MAX,
     dynamic: true,
-    doc: 'How often expired consumer offsets are deleted.',
+    doc: 'How often expired consumer offsets and queues are deleted.',
   },
   {
     key: 'offset.metadata.max.bytes',

@@ -4,7 +4,7 @@
  */
 import { FlotillaError } from '../../base/errors.ts';
 import { LEADER_RACKS } from '../../base/leader-racks.ts';
-import { JOBS_LEVEL, KAFKA_PARITY_LEVEL, MIGRATION_LEVEL, TIERS_LEVEL } from '../../metadata/feature-levels.ts';
+import { BALANCER_LEVEL, JOBS_LEVEL, KAFKA_PARITY_LEVEL, MIGRATION_LEVEL, TIERS_LEVEL } from '../../metadata/feature-levels.ts';
 import { topicRows } from './config.ts';
 import { noEffectTopicKey } from './no-effect-topic-keys.ts';
 import { rowOf } from './sources.ts';
@@ -21,7 +21,7 @@ const formerRanges: Readonly<Record<string, Pick<ConfigKey, 'min' | 'max'>>> = {
 
 /** `settings` are valid settings of a topic or of brokers. Throws INVALID_CONFIG if one of them needs a higher feature level. */
 export function checkValuesLevel(featureLevel: number, settings: Iterable<readonly [key: string, value: string]>): void {
-  if (featureLevel >= MIGRATION_LEVEL) return;
+  if (featureLevel >= BALANCER_LEVEL) return;
   for (const [key, value] of settings) {
     const level = levelOf(key, value);
     if (featureLevel >= level) continue;
@@ -35,6 +35,7 @@ export function checkValuesLevel(featureLevel: number, settings: Iterable<readon
 
 function levelOf(key: string, value: string): number {
   if (key === LEADER_RACKS) return MIGRATION_LEVEL;
+  if (key === 'group.share.expire.unfinished') return BALANCER_LEVEL;
   if (key.endsWith('retention.keep.unfinished')) return value.trim().toLowerCase() === 'true' ? JOBS_LEVEL : 0;
   if (key.endsWith('remote.storage.enable')) return value.trim().toLowerCase() === 'true' ? TIERS_LEVEL : 0;
   if (key === 'flotilla.backup.interval.ms') return Number.parseFloat(value) === 0 ? 0 : TIERS_LEVEL;

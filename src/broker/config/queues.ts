@@ -66,6 +66,14 @@ export const queueKeys = [
     doc: "Maximum number of Kafka's share consumers that fetch from one broker.",
   },
   {
+    key: 'group.share.expire.unfinished',
+    type: 'enum',
+    default: 'false',
+    values: ['true', 'false'],
+    dynamic: true,
+    doc: 'Whether a queue that has had no worker for offsets.retention.minutes expires even if it has unfinished jobs. That discards its retries, its dead letters and the delayed jobs that it has read, and retention no longer waits for it.',
+  },
+  {
     key: 'errors.deadletterqueue.topic.name.prefix',
     type: 'string',
     default: 'dlq.',
@@ -123,14 +131,18 @@ export interface QueueConfig {
   readonly maxMembers: number;
   readonly maxSessions: number;
   readonly deadLetterPrefix: string;
+  readonly expiresUnfinished: boolean;
 }
 
-export function queueConfig(number: (key: (typeof queueKeys)[number]['key']) => number, deadLetterPrefix: string): QueueConfig {
+type QueueKey = (typeof queueKeys)[number]['key'];
+
+export function queueConfig(number: (key: QueueKey) => number, text: (key: QueueKey) => string | undefined): QueueConfig {
   return {
     bounded: Object.fromEntries(boundedNames.map((name) => [name, boundedValues('share', name, number)])) as QueueConfig['bounded'],
     maxWaiting: number('group.share.partition.max.waiting.records'),
     maxMembers: number('group.share.max.size'),
     maxSessions: number('group.share.max.share.sessions'),
-    deadLetterPrefix,
+    deadLetterPrefix: text('errors.deadletterqueue.topic.name.prefix') ?? '',
+    expiresUnfinished: text('group.share.expire.unfinished') === 'true',
   };
 }

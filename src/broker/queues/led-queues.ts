@@ -1,11 +1,13 @@
 /** The queues of a partition, for one term in which this broker leads it. */
 import { FlotillaError } from '../../base/errors.ts';
 import type { QueueChange } from '../../queue/changes.ts';
+import type { ExpiredPosition } from '../../queue/expired-positions.ts';
 import type { Partition } from '../partition/partition.ts';
 import { recordAt } from '../partition/record-times.ts';
 import { type BatchCache, PartitionBatches } from './batch-cache.ts';
 import { ChangeWriter } from './change-writer.ts';
 import type { BrokerQueueContext, QueueContext } from './context.ts';
+import { type ExpiryRules, isKeptByJobs, isUnused, positionsToForget } from './expiry-rules.ts';
 import { IdChecker } from './ids/checker.ts';
 import { IdSweeper } from './ids/sweeper.ts';
 import type { CountRequest, LockReport } from './limits/protocol.ts';
@@ -16,6 +18,9 @@ const CHANGED_TOGETHER = 10_000;
 
 /** Where a group begins if it has no position and its settings name none. */
 export type DefaultStart = 'earliest' | 'latest';
+
+/** A change that creates, replaces or removes a group's state. */
+type Replacement = Extract<QueueChange, { readonly type: 'started' | 'removed' | 'expired' }>;
 
 export class LedQueues {
   readonly #context: QueueContext;
@@ -71,8 +76,8 @@ export class LedQueues {
   }
 
   /**
-   * Gives the group a position if it has none. If `isAdded` finds the partition younger than the group, that is its beginning. Errors:
-   * NOT_LEADER_OR_FOLLOWER, GROUP_MAX_SIZE_REACHED, those of Partition.read.
+   * Gives the group a position if it has none. An expired group continues where it was. If `isAdded` finds the partition younger than
+   * the group, that is its beginning. Errors: NOT_LEADER_OR_FOLLOWER, GROUP_MAX_SIZE_REACHED, those of Partition.read.
    */
   async queueOf(groupId: string, start: DefaultStart, isAdded: () => Promise<boolean>): Promise<Queue> {
     for (;;) {
@@ -80,6 +85,8 @@ export class LedQueues {
       if (queue !== undefined) return queue;
       if (this.#changing.has(groupId) || this.#queues.has(groupId)) continue;
       await this.#replace(groupId, async () => {
+        const resumed = this.#resumed(groupId);
+        if (resumed !== undefined) return resumed;
         const [offset, { partition }] = [await this.#startOf(groupId, start), this.#context];
         return this.#started(groupId, offset > partition.logStartOffset && (await isAdded()) ? partition.logStartOffset : offset);
       });
@@ -95,6 +102,38 @@ export class LedQueues {
 
   async remove(groupId: string): Promise<void> {
     await this.#replace(groupId, async () => ({ type: 'removed', groupId }));
+  }
+
+  /** Returns undefined unless the group has expired on this partition. */
+  expiredPosition(groupId: string): ExpiredPosition | undefined {
+    return this.#context.partition.state.queues?.expired.get(groupId);
+  }
+
+  /** Whether the group could expire here now. A group without a position can. Errors: NOT_LEADER_OR_FOLLOWER, those of Partition.read. */
+  async mayExpire(groupId: string, rules: ExpiryRules): Promise<boolean> {
+    const queue = await this.existing(groupId);
+    if (queue === undefined) return true;
+    return isUnused(queue, rules) && this.#positionsToForget(rules) !== undefined && !(await isKeptByJobs(queue, rules));
+  }
+
+  /** Replaces the group's state by its position, if the rules allow that. Resolves with whether it has no state left. Errors: as above. */
+  async expire(groupId: string, rules: ExpiryRules): Promise<boolean> {
+    const queue = await this.existing(groupId);
+    if (queue === undefined) return true;
+    if (!(await this.mayExpire(groupId, rules))) return false;
+    await this.#replace(groupId, async () => {
+      const forgotten = this.#positionsToForget(rules);
+      // A worker or a reset may have come while the log was read.
+      if (this.#queues.get(groupId) !== queue || !isUnused(queue, rules) || forgotten === undefined) return undefined;
+      for (const other of forgotten) void this.#context.writer.write({ type: 'removed', groupId: other });
+      return { type: 'expired', groupId, offset: queue.state.nextOffset, partitionCount: queue.state.partitionCount };
+    });
+    return (await this.existing(groupId)) === undefined;
+  }
+
+  /** Lets the group continue where it has expired, if it has. Errors: NOT_LEADER_OR_FOLLOWER, GROUP_MAX_SIZE_REACHED. */
+  async resume(groupId: string): Promise<void> {
+    await this.#replace(groupId, async () => this.#resumed(groupId));
   }
 
   /** Sends dead records back to the queue, or forgets them. Without offsets, it takes all. Resolves with their number. */
@@ -157,18 +196,20 @@ export class LedQueues {
     if (state !== undefined && this.#closed === undefined) this.#queues.set(groupId, new Queue(this.#context, groupId, state));
   }
 
-  async #replace(groupId: string, decide: () => Promise<Extract<QueueChange, { readonly type: 'started' | 'removed' }>>): Promise<void> {
+  /** Nothing changes if `decide` resolves with undefined. */
+  async #replace(groupId: string, decide: () => Promise<Replacement | undefined>): Promise<void> {
     while (this.#changing.has(groupId)) await this.#changing.get(groupId);
     const { partition, writer } = this.#context;
     const done = Promise.withResolvers<void>();
     this.#changing.set(groupId, done.promise);
     try {
       const change = await decide();
+      if (change === undefined) return;
       if (change.type === 'started' && !this.#queues.has(groupId) && this.#queues.size + this.#changing.size > MAX_GROUPS_PER_PARTITION) {
         const full = `${partition.topic}-${partition.partition} has ${MAX_GROUPS_PER_PARTITION} queues, which is the limit.`;
         throw new FlotillaError('GROUP_MAX_SIZE_REACHED', `${full} Delete those that are not used any more.`);
       }
-      this.#queues.get(groupId)?.close(partition.state.notLeader(`the position of group ${groupId} was reset or deleted`));
+      this.#queues.get(groupId)?.close(partition.state.notLeader(`the position of group ${groupId} was reset, deleted or has expired`));
       this.#queues.delete(groupId);
       await writer.write(change);
       this.#open(groupId);
@@ -182,8 +223,20 @@ export class LedQueues {
 
   #started(groupId: string, offset: number): Extract<QueueChange, { readonly type: 'started' }> {
     const { partition, partitionCountOf } = this.#context;
-    const partitionCount = this.#queues.get(groupId)?.state.partitionCount ?? partitionCountOf(partition.topic);
+    const partitionCount =
+      (this.#queues.get(groupId)?.state ?? this.expiredPosition(groupId))?.partitionCount ?? partitionCountOf(partition.topic);
     return { type: 'started', groupId, offset, partitionCount };
+  }
+
+  /** The position may be before the log's start. The queue then counts the records in between as lost, as if it had never expired. */
+  #resumed(groupId: string): Replacement | undefined {
+    const position = this.expiredPosition(groupId);
+    if (position === undefined) return undefined;
+    return { type: 'started', groupId, offset: position.offset, partitionCount: position.partitionCount };
+  }
+
+  #positionsToForget(rules: ExpiryRules): string[] | undefined {
+    return positionsToForget(this.#context.partition, rules, (groupId) => this.#changing.has(groupId));
   }
 
   async #startOf(groupId: string, standard: DefaultStart): Promise<number> {

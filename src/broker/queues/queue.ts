@@ -47,6 +47,8 @@ export class Queue implements PassedQueue {
   activeMs: number;
   /** When a worker last took or ended a record here. Monotonic milliseconds. */
   workedMs = Number.NEGATIVE_INFINITY;
+  /** When a worker last sent a request here, even one that found no record. Monotonic milliseconds. */
+  requestedMs = Number.NEGATIVE_INFINITY;
   /** The deliveries that have ended since this leader opened the queue. */
   readonly outcomes = { accepted: 0, failed: 0 };
   readonly #watchers: Watchers;

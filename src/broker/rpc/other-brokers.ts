@@ -29,6 +29,7 @@ import type { CallLimits } from '../operations/call.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import type { CommandContext } from '../operations/queues/commands.ts';
 import type { DeadLetterContext } from '../operations/queues/dead-letter-topic.ts';
+import type { ExpiryContext } from '../operations/queues/expiry.ts';
 import type { TicksContext } from '../operations/schedules/ticks.ts';
 import type { LimitPeer } from '../queues/limits/protocol.ts';
 import type { SchemasLeader } from '../schemas/leader.ts';
@@ -145,6 +146,11 @@ export class BrokerChannels implements OtherBrokers {
       channel.unary(commandMethods[command.type], request, options),
     );
     return partitions.map(resultFromWire);
+  };
+
+  expireQueue: ExpiryContext['others']['expireQueue'] = async (broker, { topicId, partitions, ...fields }, limits) => {
+    const request = { ...fields, topicId: topicIdToBytes(topicId), partitions: [...partitions] };
+    return (await this.callPeer(broker, QueuePeers.method.expireQueue, request, limits)).agreed;
   };
 
   appendDeadLetters: DeadLetterContext['others']['appendDeadLetters'] = async (broker, { topicId, partition, batch }, limits) => {

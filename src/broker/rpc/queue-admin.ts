@@ -10,7 +10,9 @@ import { alterResources, describeResources } from '../operations/configs/config-
 import { awaitMetadata } from '../operations/decisions.ts';
 import type { QueueCommand } from '../operations/queues/commands.ts';
 import { appendDeadLetters } from '../operations/queues/dead-letter-topic.ts';
+import { expireAtLeader } from '../operations/queues/expiry.ts';
 import type { ShareGroup } from '../operations/queues/share-groups.ts';
+import type { QueueHost } from '../queues/host.ts';
 import { within } from '../time/deadline.ts';
 import { settingToWire } from './describe-configs.ts';
 import { operationHandler } from './operation-handler.ts';
@@ -20,7 +22,7 @@ import { errorForClient } from './wire.ts';
 /** How long a description waits for the settings that its caller has changed. */
 const OWN_CHANGE_MS = 500;
 
-export function queueAdminHandlers(operations: BrokerOperations): [string, UnaryHandler][] {
+export function queueAdminHandlers(operations: BrokerOperations, host: QueueHost): [string, UnaryHandler][] {
   const { broker, shareGroups } = operations;
   return [
     operationHandler(broker, Queues.method.listQueues, async (_request, call) => {
@@ -52,6 +54,9 @@ export function queueAdminHandlers(operations: BrokerOperations): [string, Unary
       await appendDeadLetters(broker, { topicId: topicIdFromBytes(topicId), partition, batch: copyOf(batch) });
       return {};
     }),
+    operationHandler(broker, QueuePeers.method.expireQueue, async (request) => ({
+      agreed: await expireAtLeader({ broker, host }, { ...request, topicId: topicIdFromBytes(request.topicId) }),
+    })),
   ];
 }
 

@@ -30,7 +30,7 @@ export function commandToWire({ groupId, topic, partitions, limit }: QueueComman
 }
 
 export function resultToWire(
-  { partition, error, description, count = 0, dead = [], chunks = [] }: CommandResult,
+  { partition, error, description, expiredPartitionCount, count = 0, dead = [], chunks = [] }: CommandResult,
   errorToWire: (error: FlotillaError) => WireError,
 ): MessageInitShape<typeof QueuePartitionResultSchema> {
   return {
@@ -39,13 +39,16 @@ export function resultToWire(
     chunks: [...chunks],
     ...(error && { error: errorToWire(error) }),
     ...(description && { description }),
+    ...(expiredPartitionCount !== undefined && { expiredPartitionCount }),
     dead: dead.map((letter) => ({ ...letter, cause: letter.cause as DeadLetterCause })),
   };
 }
 
-export function resultFromWire({ partition, error, description, count, dead, chunks }: QueuePartitionResult): CommandResult {
+export function resultFromWire(result: QueuePartitionResult): CommandResult {
+  const { partition, error, description, expiredPartitionCount, count, dead, chunks } = result;
   return {
     partition,
+    expiredPartitionCount,
     count,
     chunks,
     error: error && fromWireError(error),

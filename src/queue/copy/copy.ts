@@ -37,6 +37,8 @@ function replace(queues: PartitionQueues, position: CopyPosition): void {
     state.fence = queues.fence;
     queues.groups.set(groupId, state);
   }
+  queues.expired.clear();
+  for (const [groupId, expired] of copied?.expired ?? []) queues.expired.set(groupId, expired);
   queues.holds = copied?.holds ?? NONE;
   queues.ids = copied?.ids;
   queues.schedules = copied?.schedules;
@@ -57,6 +59,7 @@ export function endCopy(queues: PartitionQueues, records: CopiedRecords): void {
     state.cut(offset);
     state.apply({ type: 'released', groupId, offsets: [...state.locks.keys()], dueMs: 0, isCounted: true });
   }
+  for (const [groupId, expired] of queues.expired) if (expired.offset > offset) queues.expired.set(groupId, { ...expired, offset });
   // The producers are forgotten, so no partition could say whether a planned batch has arrived.
   schedules?.plans.clear();
   schedules?.pauseAll();

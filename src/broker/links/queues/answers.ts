@@ -172,13 +172,17 @@ export class QueueAnswers {
   ): Promise<WireUpdate> {
     const { position: from, leaderEpoch } = call.copies[at] as QueueCopy;
     partition.checkReader(leaderEpoch, true);
-    const { groups, schedules } = partition.state.queues ?? {};
-    const hidden = [...(groups?.keys() ?? [])].filter((groupId) => !showsGroup(groupId)).sort();
+    const { groups, expired, schedules } = partition.state.queues ?? {};
+    const showsExpired = call.takesExpired;
+    const hidden = [...(groups?.keys() ?? []), ...(expired?.keys() ?? [])].filter((groupId) => !showsGroup(groupId)).sort();
     const revocation = schedules === undefined ? 0 : this.#broker.metadata.image.security.lastRevocation;
-    const checksum = crc32(encoder.encode(JSON.stringify([call.groupFilter, hidden, revocation]))) >>> 0;
+    // A mirror that has begun to take expired positions needs the whole state again, if there are any.
+    const lacksExpired = !showsExpired && Boolean(expired?.size);
+    const viewed = [call.groupFilter, hidden, revocation, ...(lacksExpired ? ['without expired positions'] : [])];
+    const checksum = crc32(encoder.encode(JSON.stringify(viewed))) >>> 0;
     // The owners of a mirror's schedules are users of its own source.
     const ownerOf = (owner: Owner) => (partition.isMirror && !partition.mirror?.isReversed ? portableOwner(owner) : this.#portable(owner));
-    const update = await updateOf(partition, from, { showsGroup, ownerOf }, checksum);
+    const update = await updateOf(partition, from, { showsGroup, ownerOf, showsExpired }, checksum);
     if (update.kind === 'none') return { ...update, kind: QueueUpdateKind.NONE };
     if (update.kind === 'changes') return { ...update, kind: QueueUpdateKind.CHANGES };
     return { ...update, kind: QueueUpdateKind.STATE, ...this.#transfers.begin(update.data, caller.principal) };

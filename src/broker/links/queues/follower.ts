@@ -3,6 +3,7 @@ import { abortable } from '../../../base/abort.ts';
 import { concat, lengthOf } from '../../../base/bytes.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { type QueueUpdate, QueueUpdateKind } from '../../../gen/flotilla/v1/link_queues_pb.ts';
+import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import { changeCodec, type EntryChange } from '../../../queue/changes.ts';
 import type { CopyPosition } from '../../../queue/copy/changes.ts';
 import { splitSnapshot } from '../../../queue/snapshot.ts';
@@ -25,8 +26,6 @@ const REPORTED_AFTER_MS = 20_000;
 const ROUND_MS = 120_000;
 const MAX_STATE_BYTES = 1 << 30;
 
-const ALL: View = { showsGroup: () => true, ownerOf: (owner) => portableOwner(owner) };
-
 type Host = Pick<MirrorHost, 'context' | 'mirrorsOf' | 'pullerOf'>;
 
 /** One round's calls to one broker of the source. */
@@ -34,6 +33,8 @@ interface Pull {
   readonly ask: (of: Parameters<typeof callSource>[2]) => Promise<QueueUpdate[]>;
   readonly groupFilter: string;
   readonly isFinal: boolean;
+  /** What this cluster takes of the source's answers. */
+  readonly view: View;
 }
 
 export class QueueFollower {
@@ -120,12 +121,14 @@ export class QueueFollower {
       if (source === undefined) throw sourceFailed('has not answered yet');
       return (await callSource(source, broker, of, this.#stopping.signal)).queueUpdates;
     };
-    return { ask, groupFilter: linkSettingsOf(link).groupFilter, isFinal };
+    const showsExpired = this.#host.context.metadata.image.featureLevel >= BALANCER_LEVEL;
+    const view: View = { showsGroup: () => true, ownerOf: (owner) => portableOwner(owner), showsExpired };
+    return { ask, groupFilter: linkSettingsOf(link).groupFilter, isFinal, view };
   }
 
   async #run(pull: Pull, mirrors: readonly Mirror[]): Promise<void> {
     const { environment } = this.#host.context;
-    const { ask, groupFilter, isFinal } = pull;
+    const { ask, groupFilter, isFinal, view } = pull;
     const endMs = environment.monotonicMs() + ROUND_MS;
     // The mirrors know that the leader with this epoch has all their records.
     let left = mirrors.map((mirror) => ({ mirror, location: mirror.location as Location }));
@@ -135,7 +138,7 @@ export class QueueFollower {
         const { topicId, partition, leaderEpoch } = location;
         return { topicId, partition, leaderEpoch, position: mirror.partition.state.queues?.copy };
       });
-      const updates = await ask({ case: 'queueUpdates', value: { groupFilter, isFinal, copies } });
+      const updates = await ask({ case: 'queueUpdates', value: { groupFilter, isFinal, copies, takesExpired: view.showsExpired } });
       if (updates.length !== asked.length) throw sourceFailed('has left partitions out');
       const hasMore = await Promise.all(asked.map(({ mirror }, at) => this.#take(pull, mirror, updates[at] as QueueUpdate)));
       left = [...left.slice(MAX_ASKED), ...asked.filter((_, at) => hasMore[at])];
@@ -162,17 +165,17 @@ export class QueueFollower {
     const { queues } = mirror.partition.state;
     const position = positionOf(update, mirror.nowMs);
     if (update.kind === QueueUpdateKind.NONE) {
-      if (queues?.copy !== undefined || hasQueues(queues, ALL.showsGroup)) await this.#replace(mirror, new Uint8Array(), position);
+      if (queues?.copy !== undefined || hasQueues(queues, pull.view)) await this.#replace(mirror, new Uint8Array(), position);
       mirror.plainTo = position.offset;
     } else if (update.kind === QueueUpdateKind.CHANGES) {
       if (position.index === queues?.copy?.index && position.offset === queues.copy.offset) return;
-      const changes = portableChanges(update.data, ALL);
+      const changes = portableChanges(update.data, pull.view);
       if (changes === undefined || queues?.copy?.view !== position.view) throw sourceFailed('has sent changes that do not fit');
       await this.#commit(mirror, [{ type: 'copyAdvanced', position, changes: encodeRecords(changeCodec, changes) }]);
     } else if (update.kind === QueueUpdateKind.STATE) {
       const copied = splitSnapshot(await wholeState(pull, update)).queues;
       if (copied === undefined) throw new MalformedRecordError('The state has an unknown version.');
-      await this.#replace(mirror, portableState(copied, ALL), position);
+      await this.#replace(mirror, portableState(copied, pull.view), position);
     } else throw new UnknownRecordError(update.kind, 0);
   }
 

@@ -13,18 +13,22 @@ import type { Owner } from '../../../security/owner.ts';
 export interface View {
   readonly showsGroup: (groupId: string) => boolean;
   readonly ownerOf: (owner: Owner) => Owner;
+  /** False if the mirror's cluster is below feature level 17. To such a mirror, a group that expires is deleted. */
+  readonly showsExpired: boolean;
 }
 
-export function hasQueues(queues: PartitionQueues | undefined, showsGroup: View['showsGroup']): queues is PartitionQueues {
+export function hasQueues(queues: PartitionQueues | undefined, view: View): queues is PartitionQueues {
   if (queues === undefined) return false;
-  const { holds, ids, schedules, tail, groups } = queues;
-  return holds.length > 0 || (ids ?? schedules ?? tail) !== undefined || [...groups.keys()].some(showsGroup);
+  const { holds, ids, schedules, tail, groups, expired } = queues;
+  if (holds.length > 0 || (ids ?? schedules ?? tail) !== undefined) return true;
+  return [...groups.keys(), ...(view.showsExpired ? expired.keys() : [])].some(view.showsGroup);
 }
 
 /** Encodes the state for a `copyReplaced` change. */
-export function portableState({ groups, holds, ids, schedules, tail }: PartitionQueues, view: View): Uint8Array {
+export function portableState({ groups, expired, holds, ids, schedules, tail }: PartitionQueues, view: View): Uint8Array {
   const shown = Object.assign(new PartitionQueues(), { holds, ids, tail });
   for (const [groupId, state] of groups) if (view.showsGroup(groupId)) shown.groups.set(groupId, state);
+  for (const [groupId, position] of view.showsExpired ? expired : []) if (view.showsGroup(groupId)) shown.expired.set(groupId, position);
   if (schedules !== undefined) {
     const all = Array.from(schedules.byName, ([name, each]) => [name, { ...each, settings: withOwner(each.settings, view) }] as const);
     shown.schedules = Object.assign(new ScheduleTable(), schedules, { byName: new Map(all) });
@@ -57,6 +61,9 @@ function portableChange(change: EntryChange, view: View): readonly EntryChange[]
     case 'copyPart':
     case 'fenced':
       return [];
+    case 'expired':
+      if (!view.showsGroup(change.groupId)) return [];
+      return [view.showsExpired ? change : { type: 'removed', groupId: change.groupId }];
     case 'scheduleSet':
       return [{ ...change, settings: withOwner(change.settings, view) }];
     default:

@@ -27,7 +27,7 @@ export async function updateOf(partition: Partition, from: Position | undefined,
   const { state, log, topic } = partition;
   if (!state.isCurrent) throw state.notLeader(`${topic}-${partition.partition} has no leader here`);
   const [{ queues }, position] = [state, positionOf(partition, checksum)];
-  if (!hasQueues(queues, view.showsGroup)) return { kind: 'none', position };
+  if (!hasQueues(queues, view)) return { kind: 'none', position };
   if (from !== undefined && from.view === checksum && from.index <= log.lastIndex && termAt(partition, from.index) === from.term) {
     const changedAt = log.lastQueueIndex || (log.snapshot?.index ?? 0);
     if (changedAt <= from.index)
@@ -72,8 +72,8 @@ function termAt({ log }: Partition, index: number): number | undefined {
 }
 
 /** About the bytes of its snapshot. */
-function sizeOf({ groups, holds, ids, schedules }: PartitionQueues): number {
-  let bytes = 12 * holds.length + 24 * (ids?.table.size ?? 0) + 1024 * (ids?.skipped.blocks ?? 0);
+function sizeOf({ groups, expired, holds, ids, schedules }: PartitionQueues): number {
+  let bytes = 12 * holds.length + 32 * expired.size + 24 * (ids?.table.size ?? 0) + 1024 * (ids?.skipped.blocks ?? 0);
   for (const { open, dead, locks, openReasons, deadReasons } of groups.values())
     bytes += 64 + 12 * (open.size + dead.size) + 32 * (locks.size + openReasons.size + deadReasons.size);
   return bytes + (schedules === undefined ? 0 : schedules.bytes + 64 * schedules.byName.size);

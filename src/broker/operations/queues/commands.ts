@@ -31,6 +31,8 @@ export interface CommandResult extends Partial<DeadRecords> {
   readonly error?: FlotillaError | undefined;
   /** Undefined if the group has no position on the partition. */
   readonly description?: QueueDescription | undefined;
+  /** For `describe`, if the group has expired on the partition. See QueueState.partitionCount. */
+  readonly expiredPartitionCount?: number | undefined;
   /** The number of dead records that were retried or discarded. */
   readonly count?: number;
 }
@@ -100,7 +102,7 @@ async function runHere(
       count: await led.clearDead(groupId, type === 'retryDead' ? 'revived' : 'discarded', offsets.length > 0 ? offsets : undefined, signal),
     };
   const queue = await led.existing(groupId);
-  if (queue === undefined) return {};
+  if (queue === undefined) return { expiredPartitionCount: led.expiredPosition(groupId)?.partitionCount };
   await queue.confirmed(false, signal);
   return type === 'describe' ? { description: await describeQueue(queue) } : deadRecords(queue, fromOffset, limit);
 }

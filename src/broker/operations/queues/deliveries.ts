@@ -74,7 +74,9 @@ export class Deliveries {
     const found = partitions.map((partition) => {
       try {
         const led = this.#led(worker, partition);
-        return led.current(groupId) ?? led.queueOf(groupId, start, () => isAdded(partition)).catch(this.failure);
+        const open = led.current(groupId);
+        if (open !== undefined) return requested(open);
+        return led.queueOf(groupId, start, () => isAdded(partition)).then(requested, this.failure);
       } catch (error) {
         return this.failure(error);
       }
@@ -84,7 +86,8 @@ export class Deliveries {
 
   /** Returns the queue to acknowledge records of, or undefined if the group has no position. Errors: as for {@link queuesOf}. */
   queueOf(worker: Worker, partition: QueuePartition): Queue | undefined {
-    return this.#led(worker, partition).current(worker.groupId);
+    const queue = this.#led(worker, partition).current(worker.groupId);
+    return queue && requested(queue);
   }
 
   /**
@@ -181,7 +184,7 @@ export class Deliveries {
     const command = { type: 'describe', groupId, topic, partitions: [{ partition: 0, offsets: [] }], limit: 0 } as const;
     const call = { caller, signal: undefined, timeoutMs: FIRST_PARTITION_TIMEOUT_MS, forwarded: false };
     const [first] = await runAtLeaders(this.#context, command, call);
-    if (first?.error === undefined) return first?.description?.partitionCount ?? Number.POSITIVE_INFINITY;
+    if (first?.error === undefined) return first?.description?.partitionCount ?? first?.expiredPartitionCount ?? Number.POSITIVE_INFINITY;
     // Kafka's clients retry after this code, but not after a timeout.
     throw new FlotillaError('NOT_LEADER_OR_FOLLOWER', `The queue cannot begin until ${topic}-0 answers: ${first.error.message}`);
   }
@@ -191,4 +194,10 @@ export class Deliveries {
     if (authorizer.isEnforced) authorizer.require(caller, 'fetch', { topicId });
     return this.#context.host.of(partitions.find(topicId, partition));
   }
+}
+
+/** Notes that a worker has asked for the queue, which keeps it from expiring and in the metrics. */
+function requested(queue: Queue): Queue {
+  queue.requestedMs = queue.context.environment.monotonicMs();
+  return queue;
 }

@@ -5,16 +5,19 @@ import { type AssignedTopic, assignmentOf } from '../../../coordinator/group/sha
 import {
   checkEmpty,
   findShareGroup,
+  type Removed,
   type ShareHeartbeat,
   type ShareHeartbeatResult,
 } from '../../../coordinator/group/share/coordinator.ts';
+import type { IdleQueue } from '../../../coordinator/group/share/idle-queues.ts';
 import type { ShareGroup, ShareMember } from '../../../coordinator/group/share/image.ts';
+import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import { isMirroring } from '../../../metadata/links.ts';
 import type { Action } from '../../access/authorization/actions.ts';
 import type { Coverage } from '../../coordinators/host.ts';
 import type { GroupCoordinators } from '../../groups/coordinators.ts';
 import { mirrorRefusal } from '../../partition/mirror-rules.ts';
-import { type Call, withCallTimeout } from '../call.ts';
+import { type Call, type CallOptions, withCallTimeout } from '../call.ts';
 import type { ControllerContext } from '../decisions.ts';
 import { failureOf } from '../failures.ts';
 import { checkedSubscription, checkNamedGroup, MAX_NAME_LENGTH } from '../groups/group-input.ts';
@@ -88,7 +91,7 @@ export class ShareGroupOperations {
   async isolateIfNew(groupId: string, topic: string, call: Call): Promise<void> {
     this.#admit(groupId, [topic], call);
     this.#refuseMirrors([topic]);
-    await this.#isolateIfNew(groupId, call);
+    await this.#isolateIfNew(groupId, topic, call);
   }
 
   heartbeatIntervalMs(groupId: string): number {
@@ -149,8 +152,10 @@ export class ShareGroupOperations {
     if (call.forwarded) return { results: shown(await runAtLeaders(this.#context, command, call)) };
     broker.partitions.topicIdOf(topic);
     if (type === 'reset') this.#refuseMirrors([topic]);
-    if (type === 'reset' && isNative) await this.#isolateIfNew(groupId, call);
+    if (type === 'reset' && isNative) await this.#isolateIfNew(groupId, topic, call);
     if (type === 'reset') await this.#atCoordinator(groupId, call, ({ share }) => share.register(groupId, [topic], true));
+    const deletedExpired = type === 'delete' && isNative ? await this.#deleteExpired(command, call) : undefined;
+    if (deletedExpired !== undefined) return { results: deletedExpired };
     const group = await this.#find(groupId, call);
     if (type === 'delete') checkEmpty(group);
     const results = await runAtLeaders(this.#context, command, call);
@@ -177,33 +182,61 @@ export class ShareGroupOperations {
     return true;
   }
 
+  /** Forgets a queue that has expired on all its partitions. Resolves with false if a worker has come meanwhile. It checks no rights. */
+  async forgetExpired(queue: IdleQueue, signal: AbortSignal): Promise<boolean> {
+    const call = { signal, timeoutMs: 0, forwarded: false };
+    const removed = await this.#removing(queue.groupId, call, ({ share }) => share.forgetExpired(queue));
+    return removed !== 'nothing';
+  }
+
+  /**
+   * Forgets the positions of a queue that its coordinator no longer knows, so that the next worker begins anew. Resolves with undefined if
+   * the queue exists, or has left no position.
+   */
+  async #deleteExpired(command: QueueCommand, call: Call): Promise<CommandResult[] | undefined> {
+    const { groupId, topic } = command;
+    const { image } = this.#context.broker.metadata;
+    if (image.featureLevel < BALANCER_LEVEL) return undefined;
+    const group = await this.#atCoordinator(groupId, call, (coordinator) =>
+      coordinator.read(({ shareGroups }) => shareGroups?.get(groupId)),
+    );
+    if (group?.topics.includes(topic)) return undefined;
+    const described = await runAtLeaders(this.#context, { ...command, type: 'describe' }, call);
+    if (described.every(({ expiredPartitionCount }) => expiredPartitionCount === undefined)) return undefined;
+    return runAtLeaders(this.#context, command, call);
+  }
+
   async #forget(groupId: string, topics: readonly string[], removesGroup: boolean, call: Call): Promise<void> {
+    await this.#removing(groupId, call, async ({ share }) => ((await share.forget(groupId, topics, removesGroup)) ? 'group' : 'queue'));
+  }
+
+  /** Runs a removal at the coordinator. If that removes the whole group, the isolation that a broker has stored for it goes too. */
+  async #removing(groupId: string, call: CallOptions, remove: (coordinator: GroupCoordinator) => Promise<Removed>): Promise<Removed> {
     const { broker } = this.#context;
     while (this.#deletions.has(groupId)) await this.#deletions.get(groupId);
     const done = Promise.withResolvers<void>();
     this.#deletions.set(groupId, done.promise);
     try {
       const epoch = isolationEpochOf(this.#context, groupId);
-      const isGone = await this.#atCoordinator(groupId, call, ({ share }) => share.forget(groupId, topics, removesGroup));
-      if (!isGone || epoch === undefined) return;
+      const removed = await this.#atCoordinator(groupId, call, remove);
+      if (removed !== 'group' || epoch === undefined) return removed;
       await withCallTimeout(broker, { ...call, timeoutMs: CLEAN_UP_MS }, `deleting group ${groupId}`, ({ signal }) =>
         removeIsolation(this.#context, groupId, epoch, signal),
       ).catch((error: unknown) => failureOf(broker, error));
+      return removed;
     } finally {
       this.#deletions.delete(groupId);
       done.resolve();
     }
   }
 
-  async #isolateIfNew(groupId: string, call: Call): Promise<void> {
+  async #isolateIfNew(groupId: string, topic: string, call: Call): Promise<void> {
     const { broker } = this.#context;
     if (broker.metadata.image.groupConfigs.get(groupId)?.has(ISOLATION) && isolationEpochOf(this.#context, groupId) === undefined) return;
     let exists: boolean;
     do {
       await this.#deletions.get(groupId);
-      exists = await this.#atCoordinator(groupId, call, (coordinator) =>
-        coordinator.read(({ shareGroups, groups }) => shareGroups?.has(groupId) || groups.has(groupId)),
-      );
+      exists = await this.#atCoordinator(groupId, call, ({ share }) => share.keepIfExists(groupId, topic));
     } while (this.#deletions.has(groupId));
     if (exists) return;
     await withCallTimeout(broker, call, `creating group ${groupId}`, ({ signal }) => storeReadCommitted(this.#context, groupId, signal));
@@ -234,7 +267,7 @@ export class ShareGroupOperations {
     return this.#atCoordinator(groupId, call, (coordinator) => coordinator.read((image) => findShareGroup(image, groupId)));
   }
 
-  async #atCoordinator<T>(groupId: string, call: Call, work: (coordinator: GroupCoordinator) => Promise<T>): Promise<T> {
+  async #atCoordinator<T>(groupId: string, call: CallOptions, work: (coordinator: GroupCoordinator) => Promise<T>): Promise<T> {
     try {
       return await withCallTimeout(this.#context.broker, call, `a request of group ${groupId}`, () => work(this.#coordinators.of(groupId)));
     } catch (error) {

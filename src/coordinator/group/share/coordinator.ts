@@ -8,6 +8,7 @@ import { HeartbeatSessions } from '../members/heartbeat-sessions.ts';
 import { unknownMember } from '../members/membership.ts';
 import type { GroupsImage } from '../state/image.ts';
 import { type AssignedTopic, assignmentOf } from './assignment.ts';
+import { clearIdleRecords, type IdleQueue, idleQueuesOf, isStillIdle, markIdleRecords } from './idle-queues.ts';
 import type { ShareGroup, ShareGroups, ShareMember, ShareRecord } from './image.ts';
 
 export interface ShareLimits {
@@ -42,6 +43,9 @@ export interface ShareHeartbeatResult {
   /** Undefined if it is unchanged. */
   readonly assigned: readonly AssignedTopic[] | undefined;
 }
+
+/** What the removal of a queue has taken away. */
+export type Removed = 'nothing' | 'queue' | 'group';
 
 /** One stretch in which this replica coordinates. */
 export interface ShareTerm {
@@ -137,14 +141,57 @@ export class ShareCoordinator {
     });
   }
 
-  /** Creates the group if needed, and notes these topics. Errors: GROUP_ID_NOT_FOUND, and with `mustBeEmpty` NON_EMPTY_GROUP. */
+  /**
+   * Creates the group if needed, and notes that these topics are in use. Errors: GROUP_ID_NOT_FOUND, and with `mustBeEmpty`
+   * NON_EMPTY_GROUP.
+   */
   async register(groupId: string, added: readonly string[], mustBeEmpty: boolean): Promise<void> {
     await this.#options.run((image) => {
       const group = this.#groupToChange(image, groupId);
       if (mustBeEmpty && group !== undefined) checkEmpty(group);
       const isKnown = group !== undefined && added.every((topic) => group.topics.includes(topic));
       const topics = this.#topicsWith(group, added);
-      return { records: isKnown ? [] : [{ type: 'shareGroup', groupId, epoch: group?.epoch ?? 0, topics }], response: undefined };
+      const records = clearIdleRecords(group, added);
+      if (!isKnown) records.push({ type: 'shareGroup', groupId, epoch: group?.epoch ?? 0, topics });
+      return { records, response: undefined };
+    });
+  }
+
+  /** Resolves with whether any kind of group has this id. A share group then does not expire before a worker can join it. */
+  keepIfExists(groupId: string, topic: string): Promise<boolean> {
+    return this.#options.run(({ shareGroups, groups }) => {
+      const group = shareGroups?.get(groupId);
+      // The group goes with its last queue, so on a new topic it needs one of the others.
+      const kept = group?.topics.includes(topic) ? [topic] : [...(group?.idleSince?.keys() ?? [])];
+      return { records: clearIdleRecords(group, kept), response: group !== undefined || groups.has(groupId) };
+    });
+  }
+
+  /** Notes which queues have lost their last member, and resolves with all queues that have none. It needs feature level 17. */
+  async markIdleQueues(nowMs: number): Promise<IdleQueue[]> {
+    const { image, run } = this.#options;
+    let hasMore = markIdleRecords(image().shareGroups, nowMs).length > 0;
+    while (hasMore) {
+      hasMore = await run(({ shareGroups }) => {
+        const records = markIdleRecords(shareGroups, nowMs);
+        return { records, response: records.length > 0 };
+      });
+    }
+    return idleQueuesOf(image().shareGroups);
+  }
+
+  /**
+   * Call it once the queue has expired on all its partitions. It removes nothing if a worker has come. The group goes with its last
+   * queue.
+   */
+  forgetExpired(queue: IdleQueue): Promise<Removed> {
+    const { groupId } = queue;
+    return this.#options.run<Removed>((image) => {
+      if (!isStillIdle(image.shareGroups, queue)) return { records: [], response: 'nothing' };
+      const group = findShareGroup(image, groupId);
+      const topics = group.topics.filter((topic) => topic !== queue.topic);
+      if (topics.length === 0 && group.members.size === 0) return { records: [{ type: 'shareGroupRemoved', groupId }], response: 'group' };
+      return { records: [{ type: 'shareGroup', groupId, epoch: group.epoch, topics }], response: 'queue' };
     });
   }
 

@@ -30,15 +30,31 @@ export interface ShareGroup {
   /** The names of the topics on which the group may have a position, sorted. */
   readonly topics: readonly string[];
   readonly members: PersistentMap<string, ShareMember>;
+  /** Undefined if no queue of the group is known to be without workers, as always below feature level 17. */
+  readonly idleSince?: IdleTimes;
+}
+
+/** By topic: since when the group has had no worker there, in milliseconds since the epoch. See idle-queues.ts. */
+export type IdleTimes = ReadonlyMap<string, number>;
+
+/** The key in {@link IdleTimes} of a group that has no topic. */
+export const NO_TOPIC = '';
+
+/** The keys that the {@link IdleTimes} of a group with these topics may have. */
+export function queueKeysOf(topics: readonly string[]): readonly string[] {
+  return topics.length > 0 ? topics : [NO_TOPIC];
 }
 
 export type ShareGroups = PersistentMap<string, ShareGroup>;
 
+type ShareGroupDetails = Pick<ShareGroup, 'groupId' | 'epoch' | 'topics'>;
+
 export type ShareRecord =
-  | ({ readonly type: 'shareGroup' } & Omit<ShareGroup, 'members'>)
+  | ({ readonly type: 'shareGroup' } & ShareGroupDetails)
   | { readonly type: 'shareMember'; readonly groupId: string; readonly member: ShareMember }
   | { readonly type: 'shareMemberRemoved'; readonly groupId: string; readonly memberId: string }
-  | { readonly type: 'shareGroupRemoved'; readonly groupId: string };
+  | { readonly type: 'shareGroupRemoved'; readonly groupId: string }
+  | { readonly type: 'shareIdle'; readonly groupId: string; readonly idleSince: IdleTimes };
 
 /** Returns undefined if no group is left. */
 export function applyShareRecord(before: ShareGroups | undefined, record: ShareRecord): ShareGroups | undefined {
@@ -47,12 +63,23 @@ export function applyShareRecord(before: ShareGroups | undefined, record: ShareR
   if (record.type === 'shareGroupRemoved') return groups.size > Number(groups.has(groupId)) ? groups.without(groupId) : undefined;
   if (record.type === 'shareGroup') {
     const { epoch, topics } = record;
-    return groups.with(groupId, { groupId, epoch, topics, members: groups.get(groupId)?.members ?? PersistentMap.empty() });
+    const known = groups.get(groupId);
+    const group = { groupId, epoch, topics, members: known?.members ?? PersistentMap.empty<string, ShareMember>() };
+    const stillIdle = [...(known?.idleSince ?? [])].filter(([topic]) => queueKeysOf(topics).includes(topic));
+    return groups.with(groupId, withIdleTimes(group, stillIdle));
   }
+  // A replica may lack the group of a `shareIdle` record: releases of level 12 forget their share groups at each transaction.
+  if (record.type === 'shareIdle' && !groups.has(groupId)) return before;
   const group = must(groups.get(groupId), "the record's group exists", groupId);
-  const members =
-    record.type === 'shareMember' ? group.members.with(record.member.memberId, record.member) : group.members.without(record.memberId);
-  return groups.with(groupId, { ...group, members });
+  if (record.type === 'shareIdle') return groups.with(groupId, withIdleTimes(group, [...record.idleSince]));
+  if (record.type === 'shareMemberRemoved') return groups.with(groupId, { ...group, members: group.members.without(record.memberId) });
+  const { member } = record;
+  const stillIdle = [...(group.idleSince ?? [])].filter(([topic]) => topic !== NO_TOPIC && !member.topics.includes(topic));
+  return groups.with(groupId, withIdleTimes({ ...group, members: group.members.with(member.memberId, member) }, stillIdle));
+}
+
+function withIdleTimes({ idleSince: _replaced, ...group }: ShareGroup, times: readonly (readonly [string, number])[]): ShareGroup {
+  return times.length === 0 ? group : { ...group, idleSince: new Map(times) };
 }
 
 export const shareBodies: BodyCodecs<ShareRecord> = {
@@ -72,29 +99,47 @@ export const shareBodies: BodyCodecs<ShareRecord> = {
     write: (w, r) => w.string(r.groupId),
     read: (r) => ({ type: 'shareGroupRemoved', groupId: r.string() }),
   },
+  shareIdle: {
+    number: 60,
+    write: (w, r) => writeIdleTimes(w.string(r.groupId), r.idleSince),
+    read: (r) => ({ type: 'shareIdle', groupId: r.string(), idleSince: new Map(readIdleTimes(r)) }),
+  },
 };
 
-export function writeShareGroups(w: ByteWriter, groups: ShareGroups = PersistentMap.empty()): void {
+export function writeShareGroups(w: ByteWriter, hasIdleTimes: boolean, groups: ShareGroups = PersistentMap.empty()): void {
   w.varint(groups.size);
   for (const group of groups.valuesByKey()) {
     writeGroup(w, group).varint(group.members.size);
     for (const member of group.members.valuesByKey()) writeMember(w, member);
+    if (hasIdleTimes) writeIdleTimes(w, group.idleSince ?? new Map());
   }
 }
 
 /** Returns undefined if there are none. */
-export function readShareGroups(r: ByteReader): ShareGroups | undefined {
+export function readShareGroups(r: ByteReader, hasIdleTimes: boolean): ShareGroups | undefined {
   const readMembers = () => Array.from({ length: r.count(7) }, () => readMember(r)).map((member) => [member.memberId, member] as const);
-  const groups = Array.from({ length: r.count(4) }, () => ({ ...readGroup(r), members: PersistentMap.from(readMembers()) }));
+  const groups = Array.from({ length: r.count(4) }, () => {
+    const group = { ...readGroup(r), members: PersistentMap.from(readMembers()) };
+    return hasIdleTimes ? withIdleTimes(group, readIdleTimes(r)) : group;
+  });
   return groups.length === 0 ? undefined : PersistentMap.from(groups.map((group) => [group.groupId, group]));
 }
 
-function writeGroup(w: ByteWriter, { groupId, epoch, topics }: Omit<ShareGroup, 'members'>): ByteWriter {
+function writeGroup(w: ByteWriter, { groupId, epoch, topics }: ShareGroupDetails): ByteWriter {
   return writeNames(w.string(groupId).varint(epoch), topics);
 }
 
-function readGroup(r: ByteReader): Omit<ShareGroup, 'members'> {
+function readGroup(r: ByteReader): ShareGroupDetails {
   return { groupId: r.string(), epoch: r.varint(), topics: readNames(r) };
+}
+
+function writeIdleTimes(w: ByteWriter, times: IdleTimes): void {
+  w.varint(times.size);
+  for (const [topic, sinceMs] of [...times].sort(([a], [b]) => (a < b ? -1 : 1))) w.string(topic).varint(sinceMs);
+}
+
+function readIdleTimes(r: ByteReader): (readonly [string, number])[] {
+  return Array.from({ length: r.count(2) }, () => [r.string(), r.varint()] as const);
 }
 
 function writeMember(w: ByteWriter, { memberId, clientId, host, rack, topics, takesAll, joinEpoch }: ShareMember): void {

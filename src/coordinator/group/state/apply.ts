@@ -56,6 +56,7 @@ function applyRecord(image: GroupsImage, record: GroupRecord): GroupsImage {
     case 'shareMember':
     case 'shareMemberRemoved':
     case 'shareGroupRemoved':
+    case 'shareIdle':
       return { ...image, shareGroups: applyShareRecord(image.shareGroups, record) };
     case 'groupRemoved':
       return { ...image, groups: groups.without(record.groupId) };

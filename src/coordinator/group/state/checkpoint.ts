@@ -1,8 +1,9 @@
 /**
  * Encodes all groups of a partition, as the state in its log's snapshots.
  *
- *   u8 format (7; 6 without streams groups and copied offsets; 5 without share groups too; 4 if no member has assignment data either;
- *     3 without an offsets log too; 2 if there are also no transactions or markers; 1 if no group has classic members either)
+ *   u8 format (8; 7 without idle queues; 6 without streams groups and copied offsets too; 5 without share groups too; 4 if no member has
+ *     assignment data either; 3 without an offsets log too; 2 if there are also no transactions or markers; 1 if no group has classic
+ *     members either)
  *   varint groups, for each by id:
  *     the body of a `group` record (records.ts)
  *     varint members, for each by id: member details, varint epoch, target partitions,
@@ -28,6 +29,7 @@
  *       u8 2, string protocolType, varint generation, string protocol, the classic generation as above
  *   since format 6: varint share groups, for each by id: the body of a `shareGroup` record, varint members,
  *     for each by id: the body of a `shareMember` record without the group id
+ *     since format 8: idle times (records.ts)
  */
 
 import { must } from '../../../base/assert.ts';
@@ -82,7 +84,9 @@ const DATA_FORMAT = 5;
 /** Requires feature level 12. */
 const SHARE_FORMAT = 6;
 /** Requires feature level 16. */
-const FORMAT = 7;
+const STREAMS_FORMAT = 7;
+/** Requires feature level 17. */
+const FORMAT = 8;
 
 const [TOMBSTONE, COMMIT, METADATA] = [0, 1, 2];
 
@@ -93,7 +97,8 @@ function copiedOf({ offsets }: Group): PartitionKey[] {
 }
 
 function oldestFormatOf({ groups, transactions, markers, offsetsLog, shareGroups }: GroupsImage): number {
-  for (const group of groups.values()) if (group.streams !== undefined || copiedOf(group).length > 0) return FORMAT;
+  for (const { idleSince } of shareGroups?.values() ?? []) if (idleSince !== undefined) return FORMAT;
+  for (const group of groups.values()) if (group.streams !== undefined || copiedOf(group).length > 0) return STREAMS_FORMAT;
   if (shareGroups !== undefined) return SHARE_FORMAT;
   for (const { members } of groups.values()) for (const { assignmentData } of members.values()) if (assignmentData) return DATA_FORMAT;
   if (offsetsLog !== undefined) return OFFSETS_LOG_FORMAT;
@@ -117,14 +122,14 @@ export function encodeGroups(image: GroupsImage): Uint8Array {
     if (format >= CLASSIC_FORMAT) writeClassic(w, group.classic);
     writePartitions(w, group.offsets.keys(), (key) => writeCommitted(w, must(group.offsets.get(key), 'a key of the map', key)));
     if (format >= TRANSACTIONS_FORMAT) writePending(w, group.pending);
-    if (format >= FORMAT) w.u8(Number(group.streams !== undefined));
+    if (format >= STREAMS_FORMAT) w.u8(Number(group.streams !== undefined));
     if (group.streams !== undefined) writeStreamsGroup(w, group.streams);
-    if (format >= FORMAT) writePartitions(w, copiedOf(group));
+    if (format >= STREAMS_FORMAT) writePartitions(w, copiedOf(group));
   }
   if (format >= TRANSACTIONS_FORMAT) writeTransactions(w, image);
   if (format >= DATA_FORMAT) w.u8(Number(image.offsetsLog !== undefined));
   if (image.offsetsLog !== undefined) writeOffsetsLog(w, image.offsetsLog);
-  if (format >= SHARE_FORMAT) writeShareGroups(w, image.shareGroups);
+  if (format >= SHARE_FORMAT) writeShareGroups(w, format >= FORMAT, image.shareGroups);
   return w.finish();
 }
 
@@ -141,14 +146,14 @@ export function decodeGroups(bytes: Uint8Array): GroupsImage {
       classic: format >= CLASSIC_FORMAT ? readClassic(r) : undefined,
       offsets: readOffsets(r),
       pending: format >= TRANSACTIONS_FORMAT ? readPending(r) : noPending,
-      ...(format >= FORMAT && r.u8() !== 0 && { streams: readStreamsGroup(r) }),
+      ...(format >= STREAMS_FORMAT && r.u8() !== 0 && { streams: readStreamsGroup(r) }),
     };
-    groups = groups.with(group.groupId, format >= FORMAT ? withCopied(group, readSet(r)) : group);
+    groups = groups.with(group.groupId, format >= STREAMS_FORMAT ? withCopied(group, readSet(r)) : group);
   }
   const image = { ...noGroups, groups, ...(format >= TRANSACTIONS_FORMAT && readTransactions(r)) };
   const hasOffsetsLog = format >= DATA_FORMAT ? r.u8() !== 0 : format === OFFSETS_LOG_FORMAT;
   const offsetsLog = hasOffsetsLog ? readOffsetsLog(r) : undefined;
-  const shareGroups = format >= SHARE_FORMAT ? readShareGroups(r) : undefined;
+  const shareGroups = format >= SHARE_FORMAT ? readShareGroups(r, format >= FORMAT) : undefined;
   r.end();
   return { ...image, offsetsLog, shareGroups };
 }

@@ -61,6 +61,12 @@
  *
  *  30 offsetsCopied string groupId, partitions. It follows the record 6 that wrote these offsets, and marks them as a link's.
  *
+ * Since feature level 17, for the expiry of queues (share/idle-queues.ts):
+ *
+ *  60 shareIdle string groupId, idle times. It replaces all of the group's. Record 18 drops those of the topics that it lacks, and record
+ *               19 those of the member's topics.
+ *
+ * Idle times: varint topics, for each by name: string topic (empty for a group without topics), varint sinceMs.
  * Names: varint names, for each: string. Pairs: varint pairs, for each by key: string key, string value.
  * Internal topics: varint topics, for each: string name, varint partitions, varint replicas + 1, pairs (settings).
  * Tasks: varint subtopologies, for each by id: string id, varint tasks, for each in order: varint partition.

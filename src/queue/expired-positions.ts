@@ -1,0 +1,36 @@
+/**
+ * The positions of the groups that have expired on a partition (docs/adr/0033). A worker that returns continues from there, so it neither
+ * repeats finished jobs nor skips new ones. Since feature level 17.
+ *
+ * The change 60, `expired`, replaces a group's state by its position: string groupId, varint offset, varint partitionCount.
+ * Section 60 of the snapshot holds: varint positions, and for each by group id the same fields.
+ */
+import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
+
+export interface ExpiredPosition {
+  /** The first record that the group has not read. */
+  readonly offset: number;
+  /** See QueueState.partitionCount. */
+  readonly partitionCount: number;
+}
+
+export interface ExpiryChange extends ExpiredPosition {
+  readonly type: 'expired';
+  readonly groupId: string;
+}
+
+export const expiryBodies: BodyCodecs<ExpiryChange> = {
+  expired: {
+    number: 60,
+    write: (w, change) => writePosition(w.string(change.groupId), change),
+    read: (r) => ({ type: 'expired', groupId: r.string(), ...readPosition(r) }),
+  },
+};
+
+export function writePosition(w: ByteWriter, { offset, partitionCount }: ExpiredPosition): void {
+  w.varint(offset).varint(partitionCount);
+}
+
+export function readPosition(r: ByteReader): ExpiredPosition {
+  return { offset: r.varint(), partitionCount: r.varint() };
+}

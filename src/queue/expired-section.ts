@@ -1,0 +1,15 @@
+/** The section of a snapshot with the positions of expired groups. expired-positions.ts specifies it. */
+import { readPosition, writePosition } from './expired-positions.ts';
+import { type SnapshotSection, sorted } from './snapshot-section.ts';
+
+export const expiredSection: SnapshotSection = {
+  number: 60,
+  isEmpty: ({ expired }) => expired.size === 0,
+  write(w, { expired }) {
+    w.varint(expired.size);
+    for (const [groupId, position] of sorted(expired)) writePosition(w.string(groupId), position);
+  },
+  read(r, { expired }) {
+    for (let left = r.count(3); left > 0; left--) expired.set(r.string(), readPosition(r));
+  },
+};
