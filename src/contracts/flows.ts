@@ -124,8 +124,14 @@ export interface GroupLoss {
 
 /** The worst come first. */
 export function findingsIn({ components, unknown = [], advice = [] }: Pick<Flows, 'components'> & Partial<Flows>): FindingItem[] {
-  const items = components.flatMap(({ type, name, findings }) => findings.map((finding) => ({ component: { type, name }, ...finding })));
+  const ordered = components.toSorted((a, b) => Number(isQueueWithoutWorkers(a)) - Number(isQueueWithoutWorkers(b)));
+  const items = ordered.flatMap(({ type, name, findings }) => findings.map((finding) => ({ component: { type, name }, ...finding })));
   return [...unknown, ...advice, ...items].sort((a, b) => Number(a.severity === 'notice') - Number(b.severity === 'notice'));
+}
+
+/** Lists that are cut short put such queues last, so that abandoned ones cannot hide what is in use. */
+export function isQueueWithoutWorkers({ type, state }: Pick<Component, 'type' | 'state'>): boolean {
+  return type === 'queue' && state === 'stopped';
 }
 
 /** The readers of a topic that one look covers: these consumer groups, the queues, or the stored sinks and queries. */

@@ -12,6 +12,7 @@ import {
   type Flows,
   type FlowTopic,
   type GroupLoss,
+  isQueueWithoutWorkers,
   type SeenMark,
   type TopicReaders,
 } from '../../contracts/flows.ts';
@@ -27,7 +28,7 @@ import { unknownItem } from './report.ts';
 import { SharedLook } from './shared-look.ts';
 import { type Unread, unreadOfGroups, unreadOfQueues, unreadOfStored } from './unread.ts';
 
-/** Of one type. Those with findings are kept first. */
+/** Of one type. Those with findings are kept first, and queues without workers last. */
 export const MAX_COMPONENTS = 5_000;
 /** A deleted topic's loss is kept this long without a consumer group. A queue has none, and a paused query's expires. */
 const DELETED_TOPIC_MS = 30 * 86_400_000;
@@ -66,7 +67,7 @@ export class FlowSurvey {
     }));
     const kept = COMPONENT_TYPES.flatMap((type) => {
       const all = unseen.filter((component) => component.type === type);
-      if (all.length > MAX_COMPONENTS) all.sort((a, b) => b.findings.length - a.findings.length);
+      if (all.length > MAX_COMPONENTS) all.sort(byImportance);
       if (all.length > MAX_COMPONENTS) problems.set(type, `There are ${all.length}, and only ${MAX_COMPONENTS} are listed.`);
       return all.slice(0, MAX_COMPONENTS).sort((a, b) => (a.name < b.name ? -1 : 1));
     });
@@ -140,6 +141,10 @@ export class FlowSurvey {
     const plain = [...(groups?.values() ?? [])].filter(({ group }) => group !== '' && !owned.has(group) && !isWorkersOwn(group));
     return { components: withoutCopies([...owners, ...plain.map((group) => complete(groupComponent(group)))], logs), logs, problems };
   }
+}
+
+function byImportance(a: Component, b: Component): number {
+  return Number(isQueueWithoutWorkers(a)) - Number(isQueueWithoutWorkers(b)) || b.findings.length - a.findings.length;
 }
 
 function lossesOf({ type, name, groups = [] }: Component, byGroup: ReadonlyMap<string, readonly StoredLoss[]>): StoredLoss[] {

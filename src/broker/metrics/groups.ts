@@ -8,7 +8,7 @@ import type { BrokerContext } from '../operations/context.ts';
 import { consumedBy, doneBeyond } from '../operations/groups/group-positions.ts';
 import { listed } from '../operations/groups/groups.ts';
 
-/** The number of groups per broker that get their own metrics, in name order. The rest are only counted. */
+/** The number of groups per broker that get their own metrics: those with members first, and then by name. The rest are only counted. */
 export const MAX_GROUPS = 200;
 
 export interface GroupProgress {
@@ -31,7 +31,7 @@ export async function progressOfGroups(
   ends: PartitionEnds,
 ): Promise<readonly GroupProgress[]> {
   const reported = groups
-    .toSorted((a, b) => (a.group.groupId < b.group.groupId ? -1 : 1))
+    .toSorted((a, b) => Number(sizeOf(a.group) === 0) - Number(sizeOf(b.group) === 0) || (a.group.groupId < b.group.groupId ? -1 : 1))
     .slice(0, MAX_GROUPS)
     .map(({ group, coordinator }) => {
       const isConsumed = consumedBy(context, listed(group, coordinator));

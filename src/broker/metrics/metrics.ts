@@ -39,7 +39,7 @@ const byGroup =
 const outcomeOf = (code: number) => FlotillaError.fromNumber(code, '').code;
 
 const topicBound = `Topics beyond the first ${MAX_TOPICS} are combined as \`${OTHER_TOPICS}\`.`;
-const groupBound = `Reported for the first ${MAX_GROUPS} groups, by name, that this broker coordinates.`;
+const groupBound = `Reported for ${MAX_GROUPS} of the groups that this broker coordinates: those with members first, and then by name.`;
 
 export const metrics: readonly Metric[] = [
   {

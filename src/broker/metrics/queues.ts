@@ -10,11 +10,30 @@ interface QueueRecords {
   readonly counts: { waiting: number; delayed: number; in_work: number; dead: number };
 }
 
-/** Sums the partitions of each queue. Only the first {@link MAX_GROUPS} queues by name are reported. */
-function recordsOfQueues(queues: Iterable<Queue>): QueueRecords[] {
+/** A queue is live if a worker has sent a request within this time. A waiting worker sends one at least every minute. */
+const LIVE_MS = 90_000;
+/** Bounds the series, even if all queues are live. */
+const MAX_LIVE_QUEUES = 2_000;
+
+/**
+ * Returns the partitions of each queue that gets series: all live queues, and the others up to {@link MAX_GROUPS} in all. Of those, the
+ * most recently used come first, because a queue whose workers have just failed needs its alert.
+ */
+function reportedQueues(queues: Iterable<Queue>): Queue[][] {
   const byName = Map.groupBy(queues, ({ groupId, context }) => `${context.partition.topic} ${groupId}`);
-  const reported = [...byName].sort(([a], [b]) => (a < b ? -1 : 1)).slice(0, MAX_GROUPS);
-  return reported.map(([, partitions]) => {
+  const ranked = Array.from(byName, ([name, partitions]) => {
+    const requestedMs = partitions.reduce((latest, queue) => Math.max(latest, queue.requestedMs), -Number.MAX_VALUE);
+    const isLive = (partitions[0] as Queue).context.environment.monotonicMs() - requestedMs < LIVE_MS;
+    return { name, partitions, requestedMs, isLive };
+  });
+  ranked.sort((a, b) => b.requestedMs - a.requestedMs || (a.name < b.name ? -1 : 1));
+  const reported = ranked.filter(({ isLive }, rank) => rank < (isLive ? MAX_LIVE_QUEUES : MAX_GROUPS));
+  return reported.sort((a, b) => (a.name < b.name ? -1 : 1)).map(({ partitions }) => partitions);
+}
+
+/** Sums the partitions of each reported queue. */
+function recordsOfQueues(queues: Iterable<Queue>): QueueRecords[] {
+  return reportedQueues(queues).map((partitions) => {
     const counts = { waiting: 0, delayed: 0, in_work: 0, dead: 0 };
     for (const { state, context } of partitions) {
       const delayed = state.open.after(context.clock.earliestMs()).count;
@@ -33,7 +52,7 @@ export const queueMetrics: readonly Metric[] = [
   {
     name: 'flotilla_queue_records',
     type: 'gauge',
-    help: `Records of a queue in the partitions that this broker leads, by state: \`waiting\`, \`delayed\`, \`in_work\` or \`dead\`. A delayed record counts as waiting until a worker's request has passed it. Reported for the first ${MAX_GROUPS} queues by name.`,
+    help: `Records of a queue in the partitions that this broker leads, by state: \`waiting\`, \`delayed\`, \`in_work\` or \`dead\`. A delayed record counts as waiting until a worker's request has passed it. Reported for up to ${MAX_LIVE_QUEUES} queues with workers. If those are fewer than ${MAX_GROUPS}, the most recently used others fill up to that number.`,
     labels: ['topic', 'group', 'state'],
     read: ({ components }) =>
       recordsOfQueues(components?.queues.queues() ?? []).flatMap(({ topic, group, counts }) =>
