@@ -149,6 +149,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     { name: 'long-tests', tests: long(''), needs: [...CLIENTS, cxx] },
     { name: 'long-java', tests: long('test/interop/java/'), needs: [...CLIENTS, seaweedfs] },
     { name: 'long-security', tests: long('test/interop/security/'), needs: CLIENTS },
+    { name: 'long-ageing', tests: long('test/ageing/'), reads: WORKER },
     { name: 'long-flink', tests: long('test/interop/flink/'), needs: [java] },
     { name: 'long-links', tests: long('test/interop/links/'), needs: [java], reads: ['test/interop/flink/', 'docs/moving-from-kafka.md'] },
     { name: 'long-spark', tests: long('test/interop/spark/'), needs: [java, python] },
