@@ -18,7 +18,8 @@
  *       from format 2: varint term and varint index of the replicas' configuration, varint targetEpoch,
  *         u8 target, [replicas of the target, replicas leaving], varint failed, for each: varint replicaId
  *       from format 3: varint owedReplicas, varint recoveries, for each: varint groupGeneration, varint replicaId, varint brokerId,
- *         varint endOffset, varint lastTerm, varint leaderEpoch, varint atMs, and from format 12: u8 isRestart, [restart, as in restarts.ts]
+ *         varint endOffset, varint lastTerm, varint leaderEpoch, varint atMs,
+ *         and from format 12: u8 isRestart, [restart, as in restarts.ts]
  *     from format 6: the lagging replicas, as in lagging.ts
  *     from format 10: its source, as in restores.ts
  *     from format 11: its mirror, as in links.ts

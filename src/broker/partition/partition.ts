@@ -427,8 +427,8 @@ export class Partition implements Participant {
   }
 
   /**
-   * Reads about `maxBytes` of committed batches, starting with the batch that contains `position`. Returns at least one batch, except at the
-   * end.
+   * Reads about `maxBytes` of committed batches, starting with the batch that contains `position`. Returns at least one batch, except at
+   * the end.
    * Errors: OFFSET_OUT_OF_RANGE below the log start or past the leader's log end. A reader past the high watermark waits instead
    * ({@link subscribe}), because that position is legitimate on a follower or just after an election.
    */

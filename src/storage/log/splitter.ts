@@ -72,7 +72,9 @@ export class LogSplitter {
     return answer === true;
   }
 
-  /** Moves the entries from `start` on out of the first segment, which a durable snapshot must cover. Rejects only if the process must end. */
+  /**
+   * Moves the entries from `start` on out of the first segment, which a durable snapshot must cover. Rejects only if the process must end.
+   */
   async split(start: number): Promise<SplitOutcome> {
     assert(!this.#isSplitting, 'only one split of a log may run at a time', this.#options.context.directory);
     this.#isSplitting = true;

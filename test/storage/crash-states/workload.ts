@@ -1,8 +1,8 @@
 /**
- * A seeded workload for a broker's disk. Replicas append, vote, truncate, commit, roll, clean and split segments, drop their oldest entries, and
- * are deleted and recreated, across restarts and power cuts. After-crash states of the disk are captured before its operations, as ALICE
- * does (OSDI '14). A workload that `holds` is that of a broker with many logs: small tails stay in memory and are carried from file to
- * file. With two seeds in three, they also go to shared files, and replicas start without a directory.
+ * A seeded workload for a broker's disk. Replicas append, vote, truncate, commit, roll, clean and split segments, drop their oldest
+ * entries, and are deleted and recreated, across restarts and power cuts. After-crash states of the disk are captured before its
+ * operations, as ALICE does (OSDI '14). A workload that `holds` is that of a broker with many logs: small tails stay in memory and are
+ * carried from file to file. With two seeds in three, they also go to shared files, and replicas start without a directory.
  */
 import { countReferences, release } from '../../../src/base/counted-buffers.ts';
 import { randomBelow } from '../../../src/base/environment.ts';
