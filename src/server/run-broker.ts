@@ -3,8 +3,10 @@ import nodeModule from 'node:module';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type Broker, RemovedDirectory } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
+import { PodVolume } from '../broker/upkeep/pod-volume.ts';
 import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
+import { NodeDisk } from '../platform/disk/disk.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
 import { nativeCrc } from '../platform/native-crc.ts';
 import { watchBuffers } from '../platform/process/buffer-watch.ts';
@@ -41,7 +43,17 @@ export interface Supervision {
 /** Resolves after a clean stop. Rejects if the broker cannot start listening. A later error exits the process. */
 export async function runBroker(run: BrokerRun): Promise<void> {
   const { config, log, parent, signal, supervision } = run;
-  const fatal = (thrown: unknown) => endWith(explainDirectory(thrown, config.dataDirectory), run);
+  const { podId, dataDirectory } = config;
+  const volume = podId === undefined || supervision !== undefined ? undefined : new PodVolume(new NodeDisk(), dataDirectory, podId);
+  const fail = (thrown: unknown) => endWith(explainDirectory(thrown, dataDirectory), run);
+  let discarding: Promise<never> | undefined;
+  const fatal = (thrown: unknown): void => {
+    // The refusal also fails whatever waits for the registration. Those errors must not end the process before the volume is marked.
+    if (volume !== undefined && thrown instanceof RemovedDirectory) discarding ??= discardVolume(volume, thrown).then(fail, fail);
+    if (discarding === undefined) fail(thrown);
+  };
+  // A broker with a full disk must still run. At worst, its pod joins again after it was decommissioned.
+  const recordMember = () => volume?.recordMember().catch((error: unknown) => log.warn('pod.not-recorded', { reason: messageOf(error) }));
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
   if (config.budgetScale <= COLLECTS_EARLY_SCALE) watchBuffers();
@@ -49,6 +61,7 @@ export async function runBroker(run: BrokerRun): Promise<void> {
   try {
     const guard = new HttpGuard(config);
     const probes = await Probes.open(config, guard, supervision?.others);
+    if (await volume?.emptyIfDiscarded()) log.info('pod.volume-emptied', { directory: dataDirectory });
     const broker = await composeBroker(config, log, fatal, guard, probes, run.needsWorker);
     supervision?.started(broker);
     const ready = broker.ready(signal).then(
@@ -57,6 +70,7 @@ export async function runBroker(run: BrokerRun): Promise<void> {
         parent?.ready();
         // Node saves the compile cache only on a clean exit, but a killed broker should restart just as fast. Available since Node 22.10.
         setTimeout(() => nodeModule.flushCompileCache?.(), SAVE_COMPILED_MS).unref();
+        return recordMember();
       },
       (error: unknown) => (signal.aborted ? undefined : fatal(error)),
     );
@@ -64,10 +78,20 @@ export async function runBroker(run: BrokerRun): Promise<void> {
     await Promise.race([interrupted(signal), broker.removed.then(() => supervision?.removed())]);
     await broker.stop(config.shutdownTimeoutMs);
     await ready;
+    // It may have been removed before it was ready.
+    if (!signal.aborted) await recordMember();
     await probes.close();
   } catch (thrown) {
-    throw explainDirectory(thrown, config.dataDirectory);
+    throw explainDirectory(thrown, dataDirectory);
   }
+}
+
+/** Returns the error to exit with. The next process empties the volume, because this one still has its files open. */
+async function discardVolume(volume: PodVolume, refusal: RemovedDirectory): Promise<FlotillaError> {
+  const message = (await volume.discardIfInherited())
+    ? 'The volume belongs to a broker that was decommissioned. When the container restarts, it empties the volume and joins as a new broker.'
+    : 'The broker of this pod was decommissioned. Lower the number of replicas to remove the pod, or delete the pod to let it join as a new broker.';
+  return new FlotillaError('DATA_DIRECTORY', message, { cause: refusal });
 }
 
 /** Logs the error, reports it to the parent, and exits the process. */

@@ -133,6 +133,7 @@ export function environmentOf(set: StatefulSet, ordinal: number, zone: string, s
   const fields: Labels = {
     'metadata.name': `${set.metadata.name}-${ordinal}`,
     'metadata.namespace': 'events',
+    'metadata.uid': `uid-of-pod-${ordinal}`,
     "metadata.labels['apps.kubernetes.io/pod-index']": String(ordinal),
     "metadata.labels['topology.kubernetes.io/zone']": zone,
   };

@@ -30,7 +30,8 @@ afterAll(async () => {
 const grpcOf = (id: number) => `127.0.0.1:${first + 2 * id - 2}`;
 const httpOf = (id: number) => `127.0.0.1:${first + 2 * id - 1}`;
 
-function startPod(id: number): void {
+/** Starts the pod's container. Another `uid` makes it a new pod on the same volume. */
+function startPod(id: number, uid = 'first'): BrokerUnderTest {
   const environment = Object.entries(environmentOf(set as NonNullable<typeof set>, id, ZONES[id - 1] ?? '')).map(([name, value]) => [
     name,
     value
@@ -41,8 +42,10 @@ function startPod(id: number): void {
   const data = directory.join(String(id));
   // A newly formatted volume has this directory.
   mkdirSync(`${data}/lost+found`, { recursive: true });
-  const broker = new BrokerUnderTest(options, { environment: { ...Object.fromEntries(environment), FLOTILLA_LOG_DIRS: data } });
+  const own = { FLOTILLA_LOG_DIRS: data, FLOTILLA_POD_ID: uid };
+  const broker = new BrokerUnderTest(options, { environment: { ...Object.fromEntries(environment), ...own } });
   pods.set(id, { broker, grpc: grpcOf(id), http: httpOf(id) });
+  return broker;
 }
 
 const answers = (id: number, path: string) =>
@@ -71,4 +74,14 @@ test('three pods form the quorum, a fourth joins, and one shuts down cleanly wit
   const before = await run(container.lifecycle.preStop.exec.command.slice(1), { bootstrap: grpcOf(2) });
   expect(before.code).toBe(0);
   expect((await pods.get(2)?.broker.end('SIGTERM'))?.code).toBe(0);
+});
+
+test('a decommissioned pod stays out when its container restarts, and a new pod joins on its volume', async () => {
+  await using client = await connect({ bootstrap: grpcOf(1) });
+  await client.admin.changeBrokerState(4, 'decommissioning');
+  expect((await pods.get(4)?.broker.ended)?.code).toBe(0);
+  expect(await startPod(4).ended).toMatchObject({ code: 1, err: expect.stringContaining('delete the pod to let it join') });
+  expect(await startPod(4, 'second').ended).toMatchObject({ code: 1, err: expect.stringContaining('it empties the volume') });
+  await startPod(4, 'second').ready();
+  await until(async () => (await client.admin.describeCluster()).brokers.some(({ brokerId, alive }) => brokerId === 4 && alive));
 });

@@ -138,6 +138,8 @@ export interface BrokerConfig {
   readonly keySampling: boolean;
   readonly logLevel: LogLevel;
   readonly shutdownTimeoutMs: number;
+  /** Undefined outside Kubernetes. */
+  readonly podId: string | undefined;
   readonly retentionCheckIntervalMs: number;
   readonly cleaner: CleanerConfig;
   readonly connections: ConnectionConfig;
@@ -382,6 +384,7 @@ function assemble(values: Values, settings: readonly EffectiveSetting[], budgetS
       dataDirectory: dataDirectory(list('log.dirs'), text('log.dir')),
       rack: text('broker.rack') || undefined,
       machine: machineOf(text('broker.machine')),
+      podId: text('flotilla.pod.id') || undefined,
       processes: processesOf(text('broker.processes')),
       budgetScale,
       balancer: balancerConfig(values),

@@ -447,6 +447,13 @@ export const brokerKeys = [
     doc: 'Minimum level of the events that the broker logs.',
   },
   {
+    key: 'flotilla.pod.id',
+    type: 'string',
+    default: undefined,
+    dynamic: false,
+    doc: 'Unique id of the Kubernetes pod, which the Helm chart sets. If log.dirs belongs to a broker that was decommissioned in another pod, the broker deletes everything in it and joins as a new broker. Ignored with broker.processes.',
+  },
+  {
     key: 'shutdown.timeout.ms',
     type: 'duration',
     default: '10s',
