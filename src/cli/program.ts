@@ -166,6 +166,17 @@ function defineBroker(program: Command, choose: Choose): void {
       examples('flotilla broker decommission 4 --wait', 'flotilla broker undrain 4   # cancels it, if the broker is not removed yet'),
     )
     .action((brokerId, options) => choose(async (session) => (await load()).decommission(session, brokerId, options)));
+  broker
+    .command('scale-down')
+    .addArgument(program.createArgument('<replicas>', 'The number of pods that stay').argParser(value.integer(1, 2 ** 31 - 1)))
+    .description('Decommissions the brokers that a smaller Kubernetes StatefulSet would lose, and waits for them. The Helm chart runs it')
+    .requiredOption('--stateful-set <name>', 'Name of the StatefulSet')
+    .requiredOption('--service <host>', 'Host name of its headless Service, as the brokers advertise it')
+    .option('--allow-offline', 'Succeeds even if the cluster does not answer, provided that DNS shows no pod that would be removed')
+    .addHelpText('after', examples('flotilla broker scale-down 3 --stateful-set flotilla --service flotilla-headless.default.svc'))
+    .action((replicas, options) =>
+      choose(async (session) => (await import('./commands/scale-down.ts')).scaleDown(session, replicas, options)),
+    );
 }
 
 function defineConfig(program: Command, choose: Choose): void {

@@ -9,6 +9,7 @@ import { byId, unknownBroker } from '../../admin/brokers.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { machineName } from '../../base/failure-domains.ts';
 import type { Admin, BrokerInfo, BrokerStateName, ClusterDescription, OngoingReassignment } from '../../client/index.ts';
+import { bytesOn } from '../cluster/broker-sizes.ts';
 import { brokerJson, machineColumn } from '../cluster/brokers.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { byteSize, count } from '../output/format.ts';
@@ -25,8 +26,6 @@ export interface ChangeOptions {
 const POLL_INTERVAL_MS = 500;
 /** Sizes are fetched only once in this many polls, because that takes a request for every topic with a replica on the broker. */
 const POLLS_PER_SIZE_FETCH = 10;
-/** The number of topics whose sizes are fetched concurrently. */
-const MAX_CONCURRENT_TOPICS = 8;
 
 /** A broker with its current leader and replica counts. */
 interface BrokerCounts extends BrokerInfo {
@@ -213,31 +212,6 @@ function countsOf(cluster: ClusterDescription, ongoing: readonly OngoingReassign
     coming: ongoing.filter(({ replicas, target }) => !replicas.includes(id) && target.includes(id)).length,
     voter: cluster.voters.includes(id),
   };
-}
-
-/** Sums the sizes of the brokers' replicas, as reported by the leaders. `unknown` counts the partitions whose leader did not answer. */
-async function bytesOn(admin: Admin, cluster: ClusterDescription, ids: readonly number[], call: Call) {
-  const held = (replicas: readonly number[]) => replicas.filter((id) => ids.includes(id)).length;
-  const names = cluster.topics.filter(({ partitions }) => partitions.some(({ replicas }) => held(replicas) > 0)).map(({ name }) => name);
-  let bytes = 0;
-  let unknown = 0;
-  const worker = async (): Promise<void> => {
-    for (let name = names.pop(); name !== undefined; name = names.pop()) {
-      const topic = await admin.describeTopic(name, call).catch(unlessDeleted);
-      for (const { replicas, sizeBytes, tiers, error } of topic?.partitions ?? []) {
-        if (held(replicas) === 0) continue;
-        if (error === undefined) bytes += (tiers?.localBytes ?? sizeBytes) * held(replicas);
-        else unknown++;
-      }
-    }
-  };
-  await Promise.all(Array.from({ length: Math.min(MAX_CONCURRENT_TOPICS, names.length) }, worker));
-  return { bytes, unknown };
-}
-
-function unlessDeleted(error: unknown): undefined {
-  if (error instanceof FlotillaError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION') return undefined;
-  throw error;
 }
 
 function stateText({ alive, state }: BrokerInfo, colour: boolean): string {
