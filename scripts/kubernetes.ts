@@ -40,7 +40,8 @@ export function headline({ values }: Rendition): string {
 
 function render(rendition: Rendition): string {
   const values = rendition.values === undefined ? [] : ['--values', rendition.values];
-  const args = ['template', 'flotilla', CHART, '--kube-version', KUBERNETES, ...values];
+  // kubectl knows no hooks, and would start their Jobs together with everything else.
+  const args = ['template', 'flotilla', CHART, '--kube-version', KUBERNETES, '--no-hooks', ...values];
   const { status, stdout, stderr } = spawnSync('helm', args, { cwd: root, encoding: 'utf8' });
   if (status !== 0) throw new Error(`helm template: ${stderr}`);
   return headline(rendition) + stdout;

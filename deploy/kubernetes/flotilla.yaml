@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, a6553f84f9ce91b2: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, 80a3b566c30a7e5e: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
@@ -73,6 +73,8 @@ metadata:
     app.kubernetes.io/name: flotilla
     app.kubernetes.io/instance: flotilla
     app.kubernetes.io/version: 0.1.0
+  annotations:
+    flotilla/replicas: "3"
 spec:
   serviceName: flotilla-headless
   replicas: 3
@@ -135,6 +137,11 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            # Lets a new pod reuse the volume that a decommissioned broker left behind.
+            - name: FLOTILLA_POD_ID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.uid
             - name: FLOTILLA_NODE_ID
               valueFrom:
                 fieldRef:

@@ -1,4 +1,4 @@
-# Made by scripts/kubernetes.ts from deploy/helm/flotilla, d4fc9dfc72f0c866: change that instead.
+# Made by scripts/kubernetes.ts from deploy/helm/flotilla, f0ccb0d9f2fd6431: change that instead.
 ---
 # Source: flotilla/templates/disruption-budget.yaml
 # A partition with three replicas tolerates the loss of one broker.
@@ -188,6 +188,8 @@ metadata:
     app.kubernetes.io/name: flotilla
     app.kubernetes.io/instance: flotilla
     app.kubernetes.io/version: 0.1.0
+  annotations:
+    flotilla/replicas: "5"
 spec:
   serviceName: flotilla-headless
   replicas: 5
@@ -256,6 +258,11 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            # Lets a new pod reuse the volume that a decommissioned broker left behind.
+            - name: FLOTILLA_POD_ID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.uid
             - name: FLOTILLA_NODE_ID
               valueFrom:
                 fieldRef:

@@ -1,5 +1,5 @@
 # The number of brokers. Their ids are 1, 2, 3, …, and their pods are RELEASE-1, RELEASE-2, RELEASE-3, …
-# Before you lower it, read deploy/kubernetes/README.md#fewer-brokers.
+# If you lower it, the upgrade first decommissions the brokers that go away, or fails. See deploy/kubernetes/README.md#fewer-brokers.
 replicas: 3
 
 # The number of brokers that become controllers when the cluster forms. To change it later, use `flotilla controller`.

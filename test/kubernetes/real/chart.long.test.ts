@@ -74,8 +74,6 @@ test('no record is lost when the cluster scales up and down again', async () => 
     await release.flotilla('cluster', 'balance');
     await release.settled();
     await release.flotilla('controller', 'remove', '5', '4', '--wait');
-    await release.flotilla('broker', 'decommission', '5', '--wait');
-    await release.flotilla('broker', 'decommission', '4', '--wait');
     await release.upgrade('replicas=3');
     await release.kubectl('delete', 'pvc', 'data-flotilla-4', 'data-flotilla-5');
   });

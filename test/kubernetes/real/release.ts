@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import { setTimeout } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { parse } from 'yaml';
 import { root } from '../../../scripts/repository.ts';
 import { IMAGE, loadImage } from './image.ts';
 
@@ -50,8 +51,23 @@ export class Release implements AsyncDisposable {
   }
 
   /** Does not wait for the pods. */
-  async upgrade(...settings: string[]): Promise<void> {
-    await this.#helm('upgrade', NAME, CHART, '--reuse-values', ...sets(settings));
+  upgrade(...settings: string[]): Promise<void> {
+    return this.upgradeWithin(READY_WITHIN, ...settings);
+  }
+
+  /** Like {@link upgrade}, with a time limit for the hooks, such as `30s`. */
+  async upgradeWithin(timeout: string, ...settings: string[]): Promise<void> {
+    await this.#helm('upgrade', NAME, CHART, '--reuse-values', '--timeout', timeout, ...sets(settings));
+  }
+
+  /** Renders the drain hook without access to the cluster, as Argo CD does, and runs it. Returns its log once it has succeeded. */
+  async runRenderedHook(...settings: string[]): Promise<string> {
+    const job = `job/${NAME}-drain`;
+    await this.kubectl('delete', job, '--ignore-not-found');
+    const only = ['--kube-version', '1.28.0', '--show-only', 'templates/drain.yaml'];
+    await this.apply(parse(await this.#helm('template', NAME, CHART, ...only, ...sets([`image=${IMAGE}`, ...settings]))));
+    await this.kubectl('wait', job, '--for=condition=Complete', `--timeout=${READY_WITHIN}`);
+    return this.kubectl('logs', job);
   }
 
   /** Reverts the last upgrade. */
@@ -95,7 +111,7 @@ export class Release implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     // If all brokers stopped gracefully at once, each would wait for a healthy cluster until its timeout.
-    await this.kubectl('delete', 'statefulset,deployment,replicaset', '--all', '--cascade=orphan');
+    await this.kubectl('delete', 'statefulset,deployment,replicaset,job', '--all', '--cascade=orphan');
     await this.kubectl('delete', 'pod', '--all', '--force', '--grace-period=0');
     await this.kubectl('delete', 'namespace', this.namespace, '--timeout=4m');
   }

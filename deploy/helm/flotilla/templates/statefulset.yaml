@@ -5,6 +5,8 @@ kind: StatefulSet
 metadata:
   name: {{ .Release.Name }}
   labels: {{- include "flotilla.labels" . | nindent 4 }}
+  annotations:
+    flotilla/replicas: {{ .Values.replicas | quote }}
 spec:
   serviceName: {{ .Release.Name }}-headless
   replicas: {{ .Values.replicas }}
@@ -71,6 +73,11 @@ spec:
               valueFrom:
                 fieldRef:
                   fieldPath: metadata.namespace
+            # Lets a new pod reuse the volume that a decommissioned broker left behind.
+            - name: FLOTILLA_POD_ID
+              valueFrom:
+                fieldRef:
+                  fieldPath: metadata.uid
             - name: FLOTILLA_NODE_ID
               valueFrom:
                 fieldRef:
