@@ -1,6 +1,7 @@
 /** A file system of a few megabytes for real processes. It is a tmpfs in its own mount namespace, so it does not outlive the test. */
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { TemporaryDirectory, until } from '../processes.ts';
 
@@ -50,17 +51,25 @@ export class SmallFileSystem implements AsyncDisposable {
   }
 
   get freeBytes(): number {
-    const { bsize, bavail } = statfsSync(this.#outside());
+    const { bsize, bavail } = statfsSync(this.outside());
     return bsize * bavail;
   }
 
   /** Writes a file of zeros, as another user of the disk might. */
   fill(name: string, bytes: number): void {
-    writeFileSync(this.#outside(name), new Uint8Array(bytes));
+    writeFileSync(this.outside(name), new Uint8Array(bytes));
+  }
+
+  /** Writes a file that leaves this many bytes free. It is not an error if another writer takes the last of the space first. */
+  async fillUntil(name: string, freeBytes: number): Promise<void> {
+    const zeros = new Uint8Array(Math.max(0, this.freeBytes - freeBytes));
+    await writeFile(this.outside(name), zeros).catch((error: NodeJS.ErrnoException) => {
+      if (error.code !== 'ENOSPC') throw error;
+    });
   }
 
   remove(name: string): void {
-    rmSync(this.#outside(name), { force: true });
+    rmSync(this.outside(name), { force: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -68,7 +77,8 @@ export class SmallFileSystem implements AsyncDisposable {
     this.#where[Symbol.dispose]();
   }
 
-  #outside(...names: string[]): string {
+  /** Returns the path by which processes outside the namespace reach a file. */
+  outside(...names: string[]): string {
     return join(`/proc/${this.#keeper.pid}/root`, this.path, ...names);
   }
 }

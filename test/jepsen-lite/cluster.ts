@@ -3,19 +3,21 @@
  * listener binds one port and advertises a port of the proxy.
  */
 
-import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import type { Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { type BrokerEvent, BrokerProcess } from '../../src/server/processes/broker-process.ts';
 import type { SeededRandom } from '../../src/testing/world/random.ts';
+import { SmallFileSystem } from '../faults/small-file-system.ts';
 import { freePorts } from '../processes.ts';
 import { advertising, type Layout, layoutFrom, listening, type Ports, portsNeeded, type Settings, votersAt } from './addresses.ts';
 import { CopiedBroker, type CopyOptions } from './copied-broker.ts';
 import { buildLibraries, Machine } from './machine.ts';
 import { Namespaces } from './namespaces.ts';
 import { CLIENTS, openedBy, TcpProxy } from './proxy.ts';
+import { RACKS, rackOf } from './racks.ts';
 import { type ClientLogin, makeSecurity } from './security.ts';
 
 const CONFIG = 'broker.yaml';
@@ -40,6 +42,8 @@ export interface ClusterOptions {
   readonly secure?: boolean | undefined;
   /** The loopback port of the store's server. */
   readonly storePort?: number | undefined;
+  /** Puts the brokers into racks, and gives each a file system of the size that this returns. Needs permission to mount. */
+  readonly diskMegabytes?: ((id: number) => number) | undefined;
 }
 
 export class Cluster implements AsyncDisposable {
@@ -49,6 +53,8 @@ export class Cluster implements AsyncDisposable {
   readonly namespaces: Namespaces | undefined;
   /** The brokers that formed the cluster. */
   readonly ids: readonly number[];
+  /** All of {@link ids}, or with racks one broker in each, so that the others can be decommissioned. */
+  readonly controllers: readonly number[];
   /** A broker that is not a controller and runs only while a fault needs it. */
   readonly spare: number;
   readonly bootstrap: string;
@@ -64,8 +70,11 @@ export class Cluster implements AsyncDisposable {
   login: ClientLogin | undefined;
   readonly #layout: Layout;
   #set: Settings;
-  readonly #brokers: readonly BrokerProcess[];
+  #brokers: readonly BrokerProcess[] = [];
   readonly #machines: readonly Machine[];
+  /** In order of id. Empty if the brokers keep their data in the cluster's directory. */
+  readonly #disks: SmallFileSystem[] = [];
+  readonly #hasRacks: boolean;
   readonly #copies = new Set<CopiedBroker>();
   /** The node number for all processes that must never connect to this cluster. */
   readonly #elsewhere: number;
@@ -75,12 +84,15 @@ export class Cluster implements AsyncDisposable {
   readonly #excusedAtMs = new Map<number, number>();
   #ending = false;
 
-  private constructor(directory: string, layout: Layout, { set = [], machines = false, namespaces = false }: ClusterOptions) {
+  private constructor(directory: string, layout: Layout, options: ClusterOptions) {
+    const { set = [], machines = false, namespaces = false } = options;
     this.directory = directory;
     this.#layout = layout;
     this.#set = Object.fromEntries(set.map((each) => [each.slice(0, each.indexOf('=')), each.slice(each.indexOf('=') + 1)]));
     this.spare = layout.brokers.length;
     this.ids = Array.from({ length: this.spare - 1 }, (_, at) => at + 1);
+    this.#hasRacks = options.diskMegabytes !== undefined;
+    this.controllers = this.#hasRacks ? this.ids.slice(0, RACKS.length) : this.ids;
     this.#elsewhere = this.spare + 1;
     this.namespaces = namespaces ? new Namespaces([...this.ids, this.spare, this.#elsewhere]) : undefined;
     this.network = new TcpProxy(this.#proxyHost);
@@ -89,12 +101,6 @@ export class Cluster implements AsyncDisposable {
     for (const id of [...this.ids, this.spare]) mkdirSync(this.#home(id));
     this.#configure();
     this.#machines = libraries === undefined ? [] : layout.brokers.map((_, at) => new Machine(this.#home(at + 1), libraries));
-    this.#brokers = layout.brokers.map(({ client }, at) => {
-      const home = this.#home(at + 1);
-      const files = { config: join(home, CONFIG), pid: `${home}.pid`, log: `${home}.log`, data: home };
-      const processOptions = { environment: this.#machines[at]?.environment, within: this.namespaces?.within(at + 1) };
-      return new BrokerProcess(at + 1, `${this.hostOf(at + 1)}:${client}`, files, (event) => this.#seen(event), processOptions);
-    });
   }
 
   /** Resolves when every broker serves. */
@@ -103,6 +109,9 @@ export class Cluster implements AsyncDisposable {
     const layout = layoutFrom(options.port ?? (await freePorts(portsNeeded(count))), count);
     const cluster = new Cluster(mkdtempSync(join(tmpdir(), 'flotilla-jepsen-')), layout, options);
     try {
+      // The disks come after the network namespaces, because a mount namespace sees only the mounts that existed before it.
+      if (options.diskMegabytes !== undefined) await cluster.#mountDisks(options.diskMegabytes);
+      cluster.#brokers = [...cluster.ids, cluster.spare].map((id) => cluster.#processOf(id));
       if (options.secure === true) await cluster.#secure();
       if (options.storePort !== undefined) await cluster.#openStore(options.storePort);
       for (const id of [...cluster.ids, cluster.spare]) await cluster.#open(cluster.#ports(id), id);
@@ -137,6 +146,12 @@ export class Cluster implements AsyncDisposable {
     return machine;
   }
 
+  disk(id: number): SmallFileSystem {
+    const disk = this.#disks[id - 1];
+    if (disk === undefined) throw new Error('the cluster was started without small disks');
+    return disk;
+  }
+
   /** Does nothing if the broker is not running. */
   signal(id: number, signal: 'SIGSTOP' | 'SIGCONT'): void {
     const { pid } = this.broker(id);
@@ -167,8 +182,9 @@ export class Cluster implements AsyncDisposable {
   /** Kills the broker and empties its disk. */
   async wipe(id: number): Promise<void> {
     await this.#dead(id);
-    for (const name of readdirSync(this.#home(id))) {
-      if (name !== CONFIG) rmSync(join(this.#home(id), name), { recursive: true, force: true });
+    const directory = this.#disks[id - 1]?.outside() ?? this.#home(id);
+    for (const name of readdirSync(directory)) {
+      if (name !== CONFIG) rmSync(join(directory, name), { recursive: true, force: true });
     }
     this.#machines[id - 1]?.forgetUnsynced();
   }
@@ -247,8 +263,25 @@ export class Cluster implements AsyncDisposable {
     await Promise.all([...this.#brokers.map((broker) => broker.kill()), ...[...this.#copies].map((copy) => copy.remove())]);
     this.network.close();
     for (const machine of this.#machines) machine[Symbol.dispose]();
+    for (const [at, disk] of this.#disks.entries()) {
+      if (this.keep) cpSync(disk.outside(), this.#home(at + 1), { recursive: true });
+      await disk[Symbol.asyncDispose]();
+    }
     this.namespaces?.[Symbol.dispose]();
     if (!this.keep) rmSync(this.directory, { recursive: true, force: true, maxRetries: 3 });
+  }
+
+  async #mountDisks(megabytesOf: (id: number) => number): Promise<void> {
+    for (const id of [...this.ids, this.spare]) this.#disks.push(await SmallFileSystem.mount(megabytesOf(id)));
+    this.#configure();
+  }
+
+  #processOf(id: number): BrokerProcess {
+    const home = this.#home(id);
+    const files = { config: join(home, CONFIG), pid: `${home}.pid`, log: `${home}.log`, data: home };
+    const within = [...(this.#disks[id - 1]?.within ?? []), ...(this.namespaces?.within(id) ?? [])];
+    const options = { environment: this.#machines[id - 1]?.environment, within };
+    return new BrokerProcess(id, `${this.hostOf(id)}:${this.clientPortOf(id)}`, files, (event) => this.#seen(event), options);
   }
 
   /** Kills the broker until it stays down, because a concurrent fault may restart it. */
@@ -288,7 +321,7 @@ export class Cluster implements AsyncDisposable {
   #configure(): void {
     const voters = votersAt(
       this.#proxyHost,
-      this.ids.map((id) => this.#ports(id).peerProxy),
+      this.controllers.map((id) => this.#ports(id).peerProxy),
     );
     for (const id of [...this.ids, this.spare]) {
       const ports = this.#ports(id);
@@ -297,9 +330,10 @@ export class Cluster implements AsyncDisposable {
         ...listening(this.hostOf(id), ports),
         ...advertising(this.#proxyHost, ports.peerProxy, ports.clientProxy),
         'inter.broker.listener.name': 'INTERNAL',
-        'process.roles': id === this.spare ? 'broker' : 'broker,controller',
+        'process.roles': this.controllers.includes(id) ? 'broker,controller' : 'broker',
+        ...(this.#hasRacks && { 'broker.rack': rackOf(id) }),
         ...voters,
-        'log.dirs': this.#home(id),
+        'log.dirs': this.#disks[id - 1]?.path ?? this.#home(id),
         'default.replication.factor': Math.min(3, this.ids.length),
         ...this.#set,
       };

@@ -36,6 +36,7 @@ const { values, positionals } = parseArgs({
     trace: { type: 'string', default: 'on' },
     secure: { type: 'boolean', default: false },
     tiered: { type: 'boolean', default: false },
+    racks: { type: 'boolean', default: false },
     ledger: { type: 'boolean', default: false },
     clusters: { type: 'string', default: '1' },
     help: { type: 'boolean', default: false },
@@ -57,6 +58,7 @@ npm run jepsen -- --nemesis pairs      run the least covered pairs for --minutes
                                        every fourth seed is secure; with --secure, all are
 npm run jepsen -- --workload txn --isolation read_uncommitted   must fail, because its readers see aborted records
 npm run jepsen -- --tiered             move records to a real S3 server, and add the faults of "store" to a storm
+npm run jepsen -- --racks --brokers 5 --nemesis balancing   with racks and small disks; the balancer must converge at the end
 npm run jepsen -- ledger               show the coverage from "pairs", "alone" and runs with --ledger
 npm run jepsen -- check FILE           check a saved history; --report FILE writes a report page
 npm run jepsen -- summary DIRECTORY    write a page for each history in the directory, and an index
@@ -86,6 +88,7 @@ else if (isGoal(values.nemesis)) {
     set,
     secure,
     tiered: values.tiered,
+    racks: values.racks,
     history,
     report,
     ledger,

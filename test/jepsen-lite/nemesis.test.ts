@@ -5,7 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest';
 import { faultNames } from './faults/index.ts';
 import { leastCovered, recordRun, totalsOf, validRuns } from './ledger.ts';
 import { nemesisOf, shareOf } from './nemesis.ts';
-import { EXCLUDED, nameOf, possiblePairs } from './pairs.ts';
+import { EXCLUDED, nameOf, possibleFaults, possiblePairs } from './pairs.ts';
 
 describe('a list of nemeses', () => {
   test('is a storm of all that its names stand for', () => {
@@ -29,7 +29,11 @@ describe('pairs', () => {
     expect(new Set(pairs).size).toBe(pairs.length);
     for (const { pair } of EXCLUDED) expect(pairs).not.toContain(nameOf(pair));
     const paired = new Set(pairs.flatMap((pair) => pair.split('+')));
-    expect(faultNames.filter((name) => !paired.has(name))).toEqual(['kill-leader', 'swallow-leader']);
+    expect(faultNames.filter((name) => !paired.has(name))).toEqual([
+      'kill-leader',
+      'swallow-leader',
+      ...nemesisOf('balancing').steps.flat(),
+    ]);
   });
 
   test('are those that can be done here', () => {
@@ -42,6 +46,12 @@ describe('pairs', () => {
     expect(pairs).toContain('kill+overload');
     expect(possiblePairs({ brokers: 3, secure: true, missing: all }).filter((pair) => pair.includes('overload'))).toEqual([]);
   });
+});
+
+test('--racks allows the faults of the balancer, and leaves out those that choose a placement or need the usual disks', () => {
+  const names = possibleFaults({ brokers: 4, racks: true, missing: { machines: undefined, namespaces: undefined } });
+  expect(names).toEqual(expect.arrayContaining(['grow', 'decommission', 'cut-rack', 'fill-disks', 'kill', 'wipe', 'isolate']));
+  expect(names.filter((name) => ['join', 'reassign', 'power-cut', 'rot'].includes(name))).toEqual([]);
 });
 
 test('the shares of a seed have each fault once, and the next seed deals them out differently', () => {

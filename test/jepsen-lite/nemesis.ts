@@ -14,6 +14,7 @@ const LEADER: readonly FaultName[] = ['kill-leader', 'pause-leader', 'swallow-le
 /** With three brokers, `reassign` leaves two replicas for a while, and another fault could destroy one of them. */
 const ONLY_BY_NAME: readonly FaultName[] = ['reassign'];
 const STORE = faultNames.filter((name) => faults[name].of === 'store');
+const BALANCING = faultNames.filter((name) => faults[name].needs === 'racks');
 
 /** Names for groups of faults. */
 const families: Readonly<Record<string, readonly FaultName[]>> = {
@@ -23,9 +24,10 @@ const families: Readonly<Record<string, readonly FaultName[]>> = {
   clock: ['clock-jump', 'clock-strobe'],
   members: ['transfer', 'topics', 'join', 'away', 'replace'],
   copies: ['clone', 'backup', 'move'],
-  all: faultNames.filter((name) => ![...LEADER, ...ONLY_BY_NAME, ...STORE].includes(name)),
+  all: faultNames.filter((name) => ![...LEADER, ...ONLY_BY_NAME, ...STORE, ...BALANCING].includes(name)),
   leader: LEADER,
   store: STORE,
+  balancing: BALANCING,
 };
 
 export const nemesisNames: readonly string[] = [...faultNames, ...Object.keys(families)];

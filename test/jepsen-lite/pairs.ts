@@ -7,6 +7,11 @@ import { Namespaces } from './namespaces.ts';
 /** These are the same as other faults, but with a specific target. */
 const REPEATED: readonly FaultName[] = ['kill-leader', 'swallow-leader'];
 
+/** These read or change a broker's files from outside, which they cannot do on a small disk. The faults that need `machines` do too. */
+const IN_OWN_DIRECTORY: readonly FaultName[] = ['rot', 'clone', 'backup'];
+/** The balancer keeps a placement that an operator chose, and `grow` needs the spare broker for itself. */
+const AGAINST_BALANCER: readonly FaultName[] = ['reassign', 'join', 'replace'];
+
 const WITH_TWO_REPLICAS = 'while a partition has two replicas, the loss of one disk is the loss of a majority';
 
 const WITH_MOST_DOWN = 'while most brokers are down, it is impossible to tell whether a clone or its original has the older disk';
@@ -35,6 +40,8 @@ export interface Capabilities {
   readonly secure?: boolean;
   /** Default: false. */
   readonly tiered?: boolean | undefined;
+  /** Default: false. */
+  readonly racks?: boolean | undefined;
   /** The reason why each capability is unavailable, if it is. */
   readonly missing: { readonly machines: string | undefined; readonly namespaces: string | undefined };
 }
@@ -57,9 +64,12 @@ export function possiblePairs(means: Capabilities): string[] {
 }
 
 /** Returns the reason why a fault cannot be injected, or undefined if it can. */
-export function unavailableReason(name: FaultName, { brokers, secure, tiered, missing }: Capabilities): string | undefined {
+export function unavailableReason(name: FaultName, { brokers, secure, tiered, racks, missing }: Capabilities): string | undefined {
   const { of, needs } = faults[name];
   if (of === 'store' && !tiered) return 'it needs --tiered';
+  if (needs === 'racks') return racks ? undefined : 'it needs --racks';
+  if (racks && (needs === 'machines' || IN_OWN_DIRECTORY.includes(name))) return 'it cannot reach the disks of --racks';
+  if (racks && AGAINST_BALANCER.includes(name)) return 'with --racks, only the balancer places replicas';
   if (needs === 'five') return brokers < 5 ? 'it needs five brokers' : undefined;
   if (needs === 'plaintext') return secure ? 'its clients cannot log in' : undefined;
   return needs && missing[needs];

@@ -14,6 +14,7 @@ import { HistoryWriter } from './history.ts';
 import { type Amount, recordRun } from './ledger.ts';
 import { type FaultObserver, type FaultSet, injectFaults, type Nemesis, nemesisOf, shareOf, step } from './nemesis.ts';
 import { type Capabilities, capabilitiesWith, nameOf, unavailableReason } from './pairs.ts';
+import { createBallast, diskMegabytes, MIN_BROKERS, RACK_SETTINGS } from './racks.ts';
 import { writeRunPage } from './report/commands.ts';
 import { report } from './report.ts';
 import { ColdRead, TIERED_SETTINGS, TIERED_WORKLOADS } from './tiers.ts';
@@ -44,6 +45,8 @@ export interface RunOptions {
   readonly secure: boolean;
   /** With tiered storage on a real S3 server. */
   readonly tiered?: boolean | undefined;
+  /** With racks and small disks, and a final check of the balancer. */
+  readonly racks?: boolean | undefined;
   /** The history file. Default: in the cluster's directory, which is kept if the run fails. */
   readonly history: string | undefined;
   /** The file for the run's report page, if one is wanted. */
@@ -60,7 +63,8 @@ export interface RunOptions {
 export async function run(options: RunOptions): Promise<boolean> {
   const command = `npm run jepsen -- ${argumentsOf(options).join(' ')}`;
   console.log(command);
-  const means = { ...capabilitiesWith(options.brokers), secure: options.secure, tiered: options.tiered };
+  const means = { ...capabilitiesWith(options.brokers), secure: options.secure, tiered: options.tiered, racks: options.racks };
+  if (options.racks && options.brokers < MIN_BROKERS) throw new Error(`--racks needs --brokers ${MIN_BROKERS} or more.`);
   const all = plannedFaults(options);
   const nemesis = possible(options.share === undefined ? all : shareOf(all, options.share, options.seed), means);
   const started = performance.now();
@@ -97,6 +101,7 @@ export async function run(options: RunOptions): Promise<boolean> {
     isolation: options.isolation,
   });
   await using client = await connect({ bootstrap: cluster.bootstrap, ...cluster.login });
+  if (options.racks) await createBallast(client);
   const ended = new AbortController();
   const watching = watchLeaders(client, workload.topic, history, ended.signal);
   const world: World = { cluster, store, random, workload, client, frail: random.pick(cluster.ids), gaps, say };
@@ -133,11 +138,13 @@ function plannedFaults({ nemesis, tiered, workload }: RunOptions): Nemesis {
 
 function startCluster(options: RunOptions, names: FaultSet, means: Capabilities, store: S3Server | undefined): Promise<Cluster> {
   const ofStore = store === undefined ? [] : [...store.storeSettings, ...TIERED_SETTINGS];
+  const ofRacks = options.racks ? RACK_SETTINGS : [];
   return Cluster.start({
     brokers: options.brokers,
     port: options.port,
     secure: options.secure,
-    set: [...new Set(names.flatMap((name) => faults[name].set ?? [])), ...ofStore, ...options.set],
+    set: [...new Set(names.flatMap((name) => faults[name].set ?? [])), ...ofStore, ...ofRacks, ...options.set],
+    diskMegabytes: options.racks ? (id) => diskMegabytes(id, options.seconds) : undefined,
     storePort: store?.port,
     machines: names.some((name) => faults[name].needs === 'machines'),
     namespaces: means.missing.namespaces === undefined,
@@ -146,7 +153,19 @@ function startCluster(options: RunOptions, names: FaultSet, means: Capabilities,
 
 type Replayed = Pick<
   RunOptions,
-  'seed' | 'workload' | 'nemesis' | 'share' | 'seconds' | 'brokers' | 'burst' | 'restMs' | 'isolation' | 'set' | 'secure' | 'tiered'
+  | 'seed'
+  | 'workload'
+  | 'nemesis'
+  | 'share'
+  | 'seconds'
+  | 'brokers'
+  | 'burst'
+  | 'restMs'
+  | 'isolation'
+  | 'set'
+  | 'secure'
+  | 'tiered'
+  | 'racks'
 >;
 
 /** Returns the arguments that repeat the run. */
@@ -163,10 +182,12 @@ export function argumentsOf({
   set,
   secure,
   tiered,
+  racks,
 }: Replayed): string[] {
   const given = { seed, workload, nemesis, share, seconds, brokers, burst, rest: restMs, isolation };
   const single = Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, String(value)]));
-  return [...single, ...(secure ? ['--secure'] : []), ...(tiered ? ['--tiered'] : []), ...set.flatMap((each) => ['--set', each])];
+  const flags = Object.entries({ secure, tiered, racks }).flatMap(([name, isOn]) => (isOn ? [`--${name}`] : []));
+  return [...single, ...flags, ...set.flatMap((each) => ['--set', each])];
 }
 
 /** Removes and reports the faults that cannot be injected here. Throws if none are left. */

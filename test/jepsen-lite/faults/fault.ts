@@ -25,10 +25,10 @@ export interface Fault {
   /** A storm runs one fault of each of these at a time. */
   readonly of: 'brokers' | 'network' | 'store';
   /**
-   * `machines` means injectable disk, power and clock faults, `namespaces` means network namespaces, `five` means five brokers, and
-   * `plaintext` means brokers without TLS and logins.
+   * `machines` means injectable disk, power and clock faults, `namespaces` means network namespaces, `five` means five brokers,
+   * `plaintext` means brokers without TLS and logins, and `racks` means the cluster of `--racks`.
    */
-  readonly needs?: 'machines' | 'namespaces' | 'five' | 'plaintext';
+  readonly needs?: 'machines' | 'namespaces' | 'five' | 'plaintext' | 'racks';
   /** Broker settings, as `key=value`, that the fault needs to have an effect. */
   readonly set?: readonly string[];
   /** Resolves when the fault is healed. Throws a FlotillaError if the fault could not start. */

@@ -1,4 +1,5 @@
 /** All faults by name. */
+import { balancing } from './balancing.ts';
 import { clocks } from './clocks.ts';
 import { copies } from './copies.ts';
 import { disks } from './disks.ts';
@@ -9,7 +10,7 @@ import { network } from './network.ts';
 import { processes } from './processes.ts';
 import { store } from './store.ts';
 
-const byName = { ...processes, ...network, ...disks, ...clocks, ...members, ...copies, ...load, ...store };
+const byName = { ...processes, ...network, ...disks, ...clocks, ...members, ...copies, ...load, ...store, ...balancing };
 
 export type FaultName = keyof typeof byName;
 

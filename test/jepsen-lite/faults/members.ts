@@ -13,8 +13,8 @@ const POLL_INTERVAL_MS = 200;
 const REPLICAS = 3;
 const REPLACE_AFTER_MS = 2_000;
 /** Long enough for the controller to notice that a broker is offline, and for its replacement delay to pass. */
-const AWAY_MS = 3_000 + REPLACE_AFTER_MS + 2_000;
-const REPLACING = [`broker.replace.after.ms=${REPLACE_AFTER_MS}`];
+export const AWAY_MS = 3_000 + REPLACE_AFTER_MS + 2_000;
+export const REPLACING = [`broker.replace.after.ms=${REPLACE_AFTER_MS}`];
 const CHURNED = 'churned';
 
 export const members = {
@@ -98,16 +98,24 @@ async function moved({ client, workload, say }: World, brokers: () => readonly n
 }
 
 /** Decommissions the spare broker and empties its disk. If that takes too long, the broker stays and the next fault reuses it. */
-async function left({ client, cluster, say }: World): Promise<void> {
-  const { spare } = cluster;
-  say(`${spare} leaves`);
-  const deadline = performance.now() + MOVED_WITHIN_MS;
-  const hasLeft = () => cluster.broker(spare).pid === undefined;
-  const leave = () => client.admin.changeBrokerState(spare, 'decommissioning', { timeoutMs: CALL_MS, force: true });
+async function left(world: World): Promise<void> {
+  await decommissioned(world, world.cluster.spare, MOVED_WITHIN_MS);
+}
+
+/** Decommissions a broker, and empties its disk once it has exited. Returns false if it is still running after `withinMs`. */
+export async function decommissioned({ client, cluster, say }: World, id: number, withinMs: number): Promise<boolean> {
+  say(`${id} leaves`);
+  const deadline = performance.now() + withinMs;
+  const hasLeft = () => cluster.broker(id).pid === undefined;
+  const leave = () => client.admin.changeBrokerState(id, 'decommissioning', { timeoutMs: CALL_MS, force: true });
   while (performance.now() < deadline && !hasLeft()) {
     await attempt(leave());
     await setTimeout(POLL_INTERVAL_MS);
   }
-  if (hasLeft()) await cluster.wipe(spare);
-  else say(`${spare} has not left within ${seconds(MOVED_WITHIN_MS)}`);
+  if (!hasLeft()) {
+    say(`${id} has not left within ${seconds(withinMs)}`);
+    return false;
+  }
+  await cluster.wipe(id);
+  return true;
 }

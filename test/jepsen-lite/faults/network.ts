@@ -106,7 +106,7 @@ async function broken({ cluster, say }: World, links: readonly Direction[], link
   heal();
 }
 
-function everyone({ cluster }: World): number[] {
+export function everyone({ cluster }: World): number[] {
   return [...cluster.ids, cluster.spare];
 }
 
