@@ -6,6 +6,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { byId } from '../../admin/brokers.ts';
+import { describeBlockedMoves } from '../../base/blocked-moves.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import type { Admin, BrokerInfo, ClusterDescription } from '../../client/index.ts';
 import { checkScaleDown } from '../cluster/scale-down-checks.ts';
@@ -23,6 +24,8 @@ export interface ScaleDownOptions {
 const POLL_INTERVAL_MS = 1_000;
 /** How long the cluster may fail to answer during the wait. A change of the controller takes a few seconds. */
 const UNREACHABLE_LIMIT_MS = 120_000;
+/** How long the moves may be blocked. It outlasts a broker's restart, and the balancer's report may be ten seconds old. */
+const BLOCKED_LIMIT_MS = 60_000;
 
 export async function scaleDown(session: Session, replicas: number, options: ScaleDownOptions, resolve?: Resolve): Promise<void> {
   const pods = new StatefulSet(options.statefulSet, options.service, resolve);
@@ -44,7 +47,11 @@ export async function scaleDown(session: Session, replicas: number, options: Sca
   if (leaving.length === 0) return report(session, [], `The cluster has no broker in a pod above ${replicas}. Nothing was changed.`);
   await checkScaleDown(admin, cluster, leaving, session.call);
   await startDecommissioning(session, admin, leaving);
-  await awaitRemoval(session, admin, surplusOf);
+  const obstacle = await awaitRemoval(session, admin, surplusOf);
+  if (obstacle !== undefined) {
+    await restoreStates(session, admin, leaving);
+    throw new Failure(`Refused: ${obstacle}\n  The brokers that have not left have their former states again.`);
+  }
   const ids = leaving.map(({ brokerId }) => brokerId);
   await report(session, ids, `${count(ids.length, 'broker')} left the cluster: ${ids.join(', ')}. The pods can be removed.`);
 }
@@ -61,20 +68,32 @@ async function startDecommissioning(session: Session, admin: Admin, leaving: rea
       await admin.changeBrokerState(broker.brokerId, 'decommissioning', session.call).catch(unlessRemoved);
       changed.push(broker);
     } catch (error) {
-      for (const { brokerId, state } of changed)
-        await admin.changeBrokerState(brokerId, state, { ...session.call, force: true }).catch(unlessRemoved);
+      await restoreStates(session, admin, changed);
       throw new Failure(`Refused: Broker ${broker.brokerId} cannot leave. ${sentenceOf(error)}`, { cause: error });
     }
   }
+}
+
+async function restoreStates(session: Session, admin: Admin, former: readonly BrokerInfo[]): Promise<void> {
+  for (const { brokerId, state } of former)
+    await admin.changeBrokerState(brokerId, state, { ...session.call, force: true }).catch(unlessRemoved);
 }
 
 function unlessRemoved(error: unknown): void {
   if (!(error instanceof FlotillaError && error.code === 'BROKER_ID_NOT_REGISTERED')) throw error;
 }
 
-/** Resolves when `surplusOf` finds no broker. Moves may take hours, so only the signal limits the wait while the cluster works on them. */
-async function awaitRemoval(session: Session, admin: Admin, surplusOf: (cluster: ClusterDescription) => BrokerInfo[]): Promise<void> {
+/**
+ * Resolves when `surplusOf` finds no broker, or with an explanation if the moves stay blocked. Moves may take hours, so only the signal
+ * limits the wait while the cluster works on them.
+ */
+async function awaitRemoval(
+  session: Session,
+  admin: Admin,
+  surplusOf: (cluster: ClusterDescription) => BrokerInfo[],
+): Promise<string | undefined> {
   let answeredAtMs = performance.now();
+  let unblockedAtMs = performance.now();
   let lastPrinted = '';
   for (;;) {
     try {
@@ -91,14 +110,30 @@ async function awaitRemoval(session: Session, admin: Admin, surplusOf: (cluster:
     }
     answeredAtMs = performance.now();
     const remaining = surplusOf(cluster);
-    if (remaining.length === 0) return;
+    if (remaining.length === 0) return undefined;
     const staying = remaining.find(({ state }) => state !== 'decommissioning');
     if (staying !== undefined)
       throw new Failure(`Broker ${staying.brokerId} is now ${staying.state}, so its pod must stay. To remove it after all, try again.`);
+    const obstacle = await findObstacle(session, admin);
+    if (obstacle === undefined) unblockedAtMs = performance.now();
+    else if (performance.now() - unblockedAtMs >= BLOCKED_LIMIT_MS) return obstacle;
     const progress = remaining.map(({ brokerId }) => `broker ${brokerId} has ${count(replicasOn(cluster, brokerId), 'replica')} left`);
-    const text = progress.join(', ');
+    const text = obstacle ?? progress.join(', ');
     if (text !== lastPrinted) session.note(text);
     lastPrinted = text;
+  }
+}
+
+/** Explains why the balancer cannot empty a broker, and what it needs. Returns undefined if it can, or if that is not known. */
+async function findObstacle(session: Session, admin: Admin): Promise<string | undefined> {
+  try {
+    const { blocked } = await admin.balancerStatus(session.call);
+    const texts = blocked.filter(({ reason }) => reason === 'decommission').map(describeBlockedMoves);
+    return texts.length === 0 ? undefined : texts.map(({ message, remedy }) => `${message}\n  ${remedy}`).join('\n  ');
+  } catch (error) {
+    // The hook of an upgrade runs the new release against the old brokers, which may have no balancer.
+    if (error instanceof FlotillaError && (error.retriable || error.code === 'UNSUPPORTED_VERSION')) return undefined;
+    throw error;
   }
 }
 

@@ -1,4 +1,5 @@
 /** Runs `broker scale-down` against five simulated brokers, of which the first three are controllers. */
+import { randomBytes } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { afterEach, expect, test } from 'vitest';
 import '../../../src/cli/commands/scale-down.ts';
@@ -100,6 +101,23 @@ test('disks without room are refused, until they have some', async () => {
   await world.cluster.time.run(3_000);
   expect((await scaleDown(3)).code).toBe(0);
   await world.nothingLost('t');
+});
+
+test('a replica that fits on no single disk fails the run, the broker stays, and more room lets it leave', async () => {
+  world = await MembersWorld.start(1, undefined, { 'flotilla.disk.free.min.bytes': '1MiB', 'flotilla.disk.free.min.percent': 0 });
+  await world.topic('t', 5);
+  const producer = world.client.producer();
+  for (let sent = 0; sent < 24; sent++) await world.settle(producer.send('t', { value: randomBytes(256 * 1024) }));
+  const frees = [1, 2, 3, 4].map((id) => world.cluster.machine(id).disk.fill(4 * 2 ** 20));
+  await world.cluster.time.run(15_000);
+  expect(await scaleDown(4)).toMatchObject({
+    code: 1,
+    err: expect.stringMatching(/Refused: .*no suitable disk has room\. The cluster needs/),
+  });
+  expect(await states()).toEqual(ALL_ACTIVE);
+  for (const free of frees) free();
+  await world.cluster.time.run(15_000);
+  expect((await scaleDown(4)).code).toBe(0);
 });
 
 test('if the controller refuses the second broker, the first one gets its state back', async () => {
