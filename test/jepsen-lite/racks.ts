@@ -9,11 +9,12 @@ export const MIN_BROKERS = RACKS.length + 1;
 export const WATERMARK_BYTES = 8 * 2 ** 20;
 export const SETTLE_MS = 2_000;
 
-/** The defaults alone would fill a small disk. */
+/** With the defaults, a broker alone would fill a small disk, and the balancer would wait longer than a fault lasts. */
 export const RACK_SETTINGS: readonly string[] = [
   'flotilla.wal.file.bytes=2MiB',
   'flotilla.disk.reserve.bytes=4MiB',
   `flotilla.disk.free.min.bytes=${WATERMARK_BYTES}`,
+  `flotilla.balancer.settle.ms=${SETTLE_MS}`,
 ];
 
 const SIZE_FACTORS = [1, 1.5, 1.25, 2];

@@ -7,6 +7,7 @@ import { SeededRandom } from '../../src/testing/world/random.ts';
 import type { S3Server } from '../connectors/s3/server.ts';
 import { commitName } from '../sim/ledger.ts';
 import { Cluster } from './cluster.ts';
+import { type Convergence, checkConvergence } from './convergence.ts';
 import { attempt, type World } from './faults/fault.ts';
 import { faults } from './faults/index.ts';
 import { Gaps } from './gaps.ts';
@@ -108,13 +109,25 @@ export async function run(options: RunOptions): Promise<boolean> {
   const covered = await inflict(world, nemesis, { gaps, history }, options.seconds * 1000);
   say('all is healed; waiting for the cluster, then reading everything back');
   const cold = store && new ColdRead();
-  const findings = await workload.finish(async () => cold?.prepare(client, workload.topic));
+  let converging: Promise<Convergence> | undefined;
+  const converge = () => {
+    const running = [...cluster.ids, cluster.spare].filter((id) => cluster.broker(id).pid !== undefined);
+    if (options.racks) converging ??= checkConvergence(client.admin, running);
+    return converging;
+  };
+  // If the workload allows it, the balancer finishes before the final read, so that the records come from the replicas that it has moved.
+  const findings = await workload.finish(async () => {
+    await converge();
+    await cold?.prepare(client, workload.topic);
+  });
+  const balance = await converge();
   ended.abort();
   await watching;
-  const failures = [...cluster.crashes, ...findings.failures, ...(cold?.failures ?? []), ...((await trace?.check(cluster)) ?? [])];
+  const checks = [findings, cold, balance].filter((check) => check !== undefined);
+  const failures = [...cluster.crashes, ...checks.flatMap((check) => check.failures), ...((await trace?.check(cluster)) ?? [])];
   history.close(failures);
   if (options.report !== undefined) await writeRunPage(file, options.report);
-  const valid = report({ ...findings, summary: [...findings.summary, ...(cold?.summary ?? [])], failures }, gaps);
+  const valid = report({ ...findings, summary: checks.flatMap((check) => check.summary), failures }, gaps);
   if (valid) {
     trace?.remove();
     const { brokers } = options;
