@@ -7,6 +7,7 @@ import { SeededRandom } from '../../src/testing/world/random.ts';
 import type { S3Server } from '../connectors/s3/server.ts';
 import { commitName } from '../sim/ledger.ts';
 import { Cluster } from './cluster.ts';
+import { type Convergence, checkConvergence } from './convergence.ts';
 import { attempt, type World } from './faults/fault.ts';
 import { faults } from './faults/index.ts';
 import { Gaps } from './gaps.ts';
@@ -14,6 +15,7 @@ import { HistoryWriter } from './history.ts';
 import { type Amount, recordRun } from './ledger.ts';
 import { type FaultObserver, type FaultSet, injectFaults, type Nemesis, nemesisOf, shareOf, step } from './nemesis.ts';
 import { type Capabilities, capabilitiesWith, nameOf, unavailableReason } from './pairs.ts';
+import { createBallast, diskMegabytes, MIN_BROKERS, RACK_SETTINGS } from './racks.ts';
 import { writeRunPage } from './report/commands.ts';
 import { report } from './report.ts';
 import { ColdRead, TIERED_SETTINGS, TIERED_WORKLOADS } from './tiers.ts';
@@ -44,6 +46,8 @@ export interface RunOptions {
   readonly secure: boolean;
   /** With tiered storage on a real S3 server. */
   readonly tiered?: boolean | undefined;
+  /** With racks and small disks, and a final check of the balancer. */
+  readonly racks?: boolean | undefined;
   /** The history file. Default: in the cluster's directory, which is kept if the run fails. */
   readonly history: string | undefined;
   /** The file for the run's report page, if one is wanted. */
@@ -60,7 +64,8 @@ export interface RunOptions {
 export async function run(options: RunOptions): Promise<boolean> {
   const command = `npm run jepsen -- ${argumentsOf(options).join(' ')}`;
   console.log(command);
-  const means = { ...capabilitiesWith(options.brokers), secure: options.secure, tiered: options.tiered };
+  const means = { ...capabilitiesWith(options.brokers), secure: options.secure, tiered: options.tiered, racks: options.racks };
+  if (options.racks && options.brokers < MIN_BROKERS) throw new Error(`--racks needs --brokers ${MIN_BROKERS} or more.`);
   const all = plannedFaults(options);
   const nemesis = possible(options.share === undefined ? all : shareOf(all, options.share, options.seed), means);
   const started = performance.now();
@@ -97,19 +102,32 @@ export async function run(options: RunOptions): Promise<boolean> {
     isolation: options.isolation,
   });
   await using client = await connect({ bootstrap: cluster.bootstrap, ...cluster.login });
+  if (options.racks) await createBallast(client);
   const ended = new AbortController();
   const watching = watchLeaders(client, workload.topic, history, ended.signal);
   const world: World = { cluster, store, random, workload, client, frail: random.pick(cluster.ids), gaps, say };
   const covered = await inflict(world, nemesis, { gaps, history }, options.seconds * 1000);
   say('all is healed; waiting for the cluster, then reading everything back');
   const cold = store && new ColdRead();
-  const findings = await workload.finish(async () => cold?.prepare(client, workload.topic));
+  let converging: Promise<Convergence> | undefined;
+  const converge = () => {
+    const running = [...cluster.ids, cluster.spare].filter((id) => cluster.broker(id).pid !== undefined);
+    if (options.racks) converging ??= checkConvergence(client.admin, running);
+    return converging;
+  };
+  // If the workload allows it, the balancer finishes before the final read, so that the records come from the replicas that it has moved.
+  const findings = await workload.finish(async () => {
+    await converge();
+    await cold?.prepare(client, workload.topic);
+  });
+  const balance = await converge();
   ended.abort();
   await watching;
-  const failures = [...cluster.crashes, ...findings.failures, ...(cold?.failures ?? []), ...((await trace?.check(cluster)) ?? [])];
+  const checks = [findings, cold, balance].filter((check) => check !== undefined);
+  const failures = [...cluster.crashes, ...checks.flatMap((check) => check.failures), ...((await trace?.check(cluster)) ?? [])];
   history.close(failures);
   if (options.report !== undefined) await writeRunPage(file, options.report);
-  const valid = report({ ...findings, summary: [...findings.summary, ...(cold?.summary ?? [])], failures }, gaps);
+  const valid = report({ ...findings, summary: checks.flatMap((check) => check.summary), failures }, gaps);
   if (valid) {
     trace?.remove();
     const { brokers } = options;
@@ -133,11 +151,13 @@ function plannedFaults({ nemesis, tiered, workload }: RunOptions): Nemesis {
 
 function startCluster(options: RunOptions, names: FaultSet, means: Capabilities, store: S3Server | undefined): Promise<Cluster> {
   const ofStore = store === undefined ? [] : [...store.storeSettings, ...TIERED_SETTINGS];
+  const ofRacks = options.racks ? RACK_SETTINGS : [];
   return Cluster.start({
     brokers: options.brokers,
     port: options.port,
     secure: options.secure,
-    set: [...new Set(names.flatMap((name) => faults[name].set ?? [])), ...ofStore, ...options.set],
+    set: [...new Set(names.flatMap((name) => faults[name].set ?? [])), ...ofStore, ...ofRacks, ...options.set],
+    diskMegabytes: options.racks ? (id) => diskMegabytes(id, options.seconds) : undefined,
     storePort: store?.port,
     machines: names.some((name) => faults[name].needs === 'machines'),
     namespaces: means.missing.namespaces === undefined,
@@ -146,7 +166,19 @@ function startCluster(options: RunOptions, names: FaultSet, means: Capabilities,
 
 type Replayed = Pick<
   RunOptions,
-  'seed' | 'workload' | 'nemesis' | 'share' | 'seconds' | 'brokers' | 'burst' | 'restMs' | 'isolation' | 'set' | 'secure' | 'tiered'
+  | 'seed'
+  | 'workload'
+  | 'nemesis'
+  | 'share'
+  | 'seconds'
+  | 'brokers'
+  | 'burst'
+  | 'restMs'
+  | 'isolation'
+  | 'set'
+  | 'secure'
+  | 'tiered'
+  | 'racks'
 >;
 
 /** Returns the arguments that repeat the run. */
@@ -163,10 +195,12 @@ export function argumentsOf({
   set,
   secure,
   tiered,
+  racks,
 }: Replayed): string[] {
   const given = { seed, workload, nemesis, share, seconds, brokers, burst, rest: restMs, isolation };
   const single = Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [`--${name}`, String(value)]));
-  return [...single, ...(secure ? ['--secure'] : []), ...(tiered ? ['--tiered'] : []), ...set.flatMap((each) => ['--set', each])];
+  const flags = Object.entries({ secure, tiered, racks }).flatMap(([name, isOn]) => (isOn ? [`--${name}`] : []));
+  return [...single, ...flags, ...set.flatMap((each) => ['--set', each])];
 }
 
 /** Removes and reports the faults that cannot be injected here. Throws if none are left. */
