@@ -11,6 +11,7 @@ import { machineName } from '../../base/failure-domains.ts';
 import type { Admin, BrokerInfo, BrokerStateName, ClusterDescription, OngoingReassignment } from '../../client/index.ts';
 import { bytesOn } from '../cluster/broker-sizes.ts';
 import { brokerJson, machineColumn } from '../cluster/brokers.ts';
+import { findObstacle } from '../cluster/decommission-obstacle.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';
@@ -160,10 +161,14 @@ async function change(session: Session, { subject, state, risk, force, wait }: C
   }
   let lastPrinted = '';
   let bytes: number | undefined;
+  let obstacle: string | undefined;
   for (let looks = 0; ; looks++) {
     const { cluster, brokers } = await poll(admin, subject, call);
     const ids = brokers.map(({ brokerId }) => brokerId);
-    if (state === 'decommissioning' && looks % POLLS_PER_SIZE_FETCH === 0) bytes = (await bytesOn(admin, cluster, ids, call)).bytes;
+    if (state === 'decommissioning' && looks % POLLS_PER_SIZE_FETCH === 0) {
+      bytes = (await bytesOn(admin, cluster, ids, call)).bytes;
+      if (wait === true) obstacle = await findObstacle(admin, brokers, call);
+    }
     const { left, text } = describeProgress(brokers, bytes);
     const other = brokers.find((broker) => broker.state !== state);
     if (other !== undefined)
@@ -174,8 +179,9 @@ async function change(session: Session, { subject, state, risk, force, wait }: C
       if (session.json) return void (await session.out.json({ ...totals, ...('id' in subject ? each[0] : { brokers: each }) }));
       return void (await session.out.line(left === 0 ? text : `${text}; this continues in the background (add --wait to watch)`));
     }
-    if (text !== lastPrinted) session.note(text);
-    lastPrinted = text;
+    const note = obstacle === undefined ? text : `${text}\n  ${obstacle}`;
+    if (note !== lastPrinted) session.note(note);
+    lastPrinted = note;
     try {
       await sleep(POLL_INTERVAL_MS, undefined, { signal: call.signal });
     } catch {

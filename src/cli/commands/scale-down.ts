@@ -4,11 +4,12 @@
  *
  * The command keeps no state of its own, so a second run continues where the first one stopped.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { byId } from '../../admin/brokers.ts';
-import { describeBlockedMoves } from '../../base/blocked-moves.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import type { Admin, BrokerInfo, ClusterDescription } from '../../client/index.ts';
+import { findObstacle } from '../cluster/decommission-obstacle.ts';
 import { checkScaleDown } from '../cluster/scale-down-checks.ts';
 import { type Resolve, StatefulSet } from '../cluster/stateful-set.ts';
 import { Failure } from '../failures.ts';
@@ -114,26 +115,13 @@ async function awaitRemoval(
     const staying = remaining.find(({ state }) => state !== 'decommissioning');
     if (staying !== undefined)
       throw new Failure(`Broker ${staying.brokerId} is now ${staying.state}, so its pod must stay. To remove it after all, try again.`);
-    const obstacle = await findObstacle(session, admin);
+    const obstacle = await findObstacle(admin, remaining, session.call);
     if (obstacle === undefined) unblockedAtMs = performance.now();
     else if (performance.now() - unblockedAtMs >= BLOCKED_LIMIT_MS) return obstacle;
     const progress = remaining.map(({ brokerId }) => `broker ${brokerId} has ${count(replicasOn(cluster, brokerId), 'replica')} left`);
     const text = obstacle ?? progress.join(', ');
     if (text !== lastPrinted) session.note(text);
     lastPrinted = text;
-  }
-}
-
-/** Explains why the balancer cannot empty a broker, and what it needs. Returns undefined if it can, or if that is not known. */
-async function findObstacle(session: Session, admin: Admin): Promise<string | undefined> {
-  try {
-    const { blocked } = await admin.balancerStatus(session.call);
-    const texts = blocked.filter(({ reason }) => reason === 'decommission').map(describeBlockedMoves);
-    return texts.length === 0 ? undefined : texts.map(({ message, remedy }) => `${message}\n  ${remedy}`).join('\n  ');
-  } catch (error) {
-    // The hook of an upgrade runs the new release against the old brokers, which may have no balancer.
-    if (error instanceof FlotillaError && (error.retriable || error.code === 'UNSUPPORTED_VERSION')) return undefined;
-    throw error;
   }
 }
 

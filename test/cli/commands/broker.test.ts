@@ -73,6 +73,21 @@ describe('broker', () => {
     });
   });
 
+  it.each([
+    ['decommission', true],
+    ['lost-replica', false],
+  ])('decommission --wait says what a blocked move for %s needs: %s', async (reason, isShown) => {
+    const fake = cluster();
+    const needs = [{ rack: undefined, brokers: [1], bytes: 40e9 }];
+    fake.balancer = { ...fake.balancer, blocked: [{ reason, cause: 'no-space', count: 3, partitions: [], brokers: [1], needs }] };
+    const interrupt = (stop: () => void) => {
+      fake.onStateChange = () => void setTimeout(stop);
+    };
+    const { err } = await flotilla(['broker', 'decommission', '3', '--wait'], { cluster: fake, interrupt });
+    expect(err).toContain('broker 3 is leaving');
+    expect(err.includes('The cluster needs 40.0 GB more on broker 1.')).toBe(isShown);
+  });
+
   it('undrain makes a broker active again', async () => {
     const fake = cluster();
     fake.brokerStates.set(2, 'decommissioning');

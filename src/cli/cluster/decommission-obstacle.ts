@@ -1,0 +1,22 @@
+/** Asks the balancer why it cannot empty the brokers that are being decommissioned. */
+import { describeBlockedMoves } from '../../base/blocked-moves.ts';
+import { FlotillaError } from '../../base/errors.ts';
+import type { Admin, BrokerInfo } from '../../client/index.ts';
+import type { Call } from '../session.ts';
+
+/** Returns the reason and what is needed. Returns undefined if the replicas of `leaving` can move, or if that is not known. */
+export async function findObstacle(admin: Admin, leaving: readonly BrokerInfo[], call: Call): Promise<string | undefined> {
+  // The replicas of a broker that is down are restored as lost ones.
+  const hasLostReplicas = leaving.some(({ alive }) => !alive);
+  try {
+    const { blocked } = await admin.balancerStatus(call);
+    const relevant = blocked.filter(({ reason }) => reason === 'decommission' || (reason === 'lost-replica' && hasLostReplicas));
+    const texts = relevant.map(describeBlockedMoves).map(({ message, remedy }) => `${message}\n  ${remedy}`);
+    return texts.length === 0 ? undefined : texts.join('\n  ');
+  } catch (error) {
+    // The brokers may run a release without a balancer, and the user may lack the right to see its status.
+    const unknown = ['UNSUPPORTED_VERSION', 'CLUSTER_AUTHORIZATION_FAILED'];
+    if (error instanceof FlotillaError && (error.retriable || unknown.includes(error.code))) return undefined;
+    throw error;
+  }
+}
