@@ -51,6 +51,12 @@ import { recoverWal } from './wal/recovery.ts';
 import { Wal } from './wal/wal.ts';
 import { DEFAULT_WAL_SETTINGS } from './wal/writer.ts';
 
+/**
+ * The write-ahead log doubles under load only while the disk has room for this many times its configured size. The added files then fit
+ * into the margin that the balancer leaves on each disk.
+ */
+const WAL_GROWTH_ROOM_FACTOR = 20;
+
 export interface StorageSettings {
   /** The size of a write-ahead log file in bytes, a multiple of 4 KiB. Default: 64 MiB. */
   readonly walFileBytes?: number;
@@ -132,7 +138,9 @@ export async function openStorage(given: StorageOptions): Promise<BrokerStorage>
   // Startup may recycle files before any log is open.
   let storage: BrokerStorage | undefined;
   const shareTails = async (groups: readonly GroupKey[]) => storage?.shareTails(groups) ?? new Set<GroupKey>();
-  const walOptions = { environment, crc32, log, settings: walSettings, flushSegments, shareTails, failed: options.failed };
+  const roomToGrow = WAL_GROWTH_ROOM_FACTOR * walSettings.files * walSettings.fileBytes;
+  const mayGrow = () => (storage?.roomBytes ?? roomToGrow) >= roomToGrow;
+  const walOptions = { environment, crc32, log, settings: walSettings, flushSegments, shareTails, mayGrow, failed: options.failed };
   const wal = new Wal(walOptions, recovery.files, recovery.groups, recovery.position);
   await wal.start(recovery.position.unproven, recovery.unprovenFiles);
   const delayMs = () => settings.deleteDelayMs;
@@ -169,6 +177,8 @@ export class BrokerStorage implements Storage {
   /** The disk that segments use. */
   readonly #segmentDisk: PooledDisk;
   readonly #shared: SharedLogContext;
+  /** The disk's free space above the watermark, which the broker keeps up to date. Undefined until it has been measured. */
+  roomBytes: number | undefined;
   readonly #reservedDisk: ReservedDisk;
   readonly #splitting: { readonly isOn: boolean; isUrgent: boolean };
   onDamage: Storage['onDamage'];
@@ -240,6 +250,11 @@ export class BrokerStorage implements Storage {
       directories: opened.directories,
       damaged: (group, index) => this.onDamage?.(group, index),
     };
+  }
+
+  /** The space that the write-ahead log and the reserve will still take. Both reach their full size only some time after a first start. */
+  get overheadGrowthBytes(): number {
+    return this.#wal.growthBytes + this.#reservedDisk.unwrittenBytes;
   }
 
   /** Writes the reserve for a full disk, unless it exists. Resolves with false if there was not enough space. */

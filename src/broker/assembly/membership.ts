@@ -46,6 +46,7 @@ export function assembleMembership(
     disk: diskMonitor,
     metadata,
     environment,
+    overheadGrowthBytes: () => storage.overheadGrowthBytes,
     backlog: () => assignedReplicas.backlog,
     deleteDelayMs: () => dynamic.now.deleteDelayMs,
     report: (usage) => registration.reportUsage(usage),

@@ -164,6 +164,9 @@ function watchDisk({ options, dynamic, storage, host, moduleListeners }: Assembl
       return dynamic.now.diskMinFreePercent;
     },
     prepareReserve: (atMostBytes) => storage.prepareReserve(atMostBytes),
+    measured: (roomBytes) => {
+      storage.roomBytes = roomBytes;
+    },
     changed: (room) => {
       host.setDiskSpace(room);
       storage.setNearlyFull(room !== 'ample');

@@ -22,6 +22,8 @@ export interface UsageReporterOptions {
   readonly disk: Pick<DiskMonitor, 'measure'>;
   readonly metadata: MetadataView;
   readonly environment: Environment;
+  /** See BrokerStorage.overheadGrowthBytes. It is added to the reported watermark, because replicas cannot use it. */
+  readonly overheadGrowthBytes: () => number;
   /** See AssignedReplicas.backlog. */
   readonly backlog: () => number;
   /** Returns log.segment.delete.delay.ms, after which the space of a removed replica is freed. */
@@ -93,12 +95,13 @@ export class UsageReporter {
       sizes.set(partition, replica.log.sizeBytes);
     }
     const reclaimableBytes = this.#trackRemoved(sizes);
+    const growthBytes = this.#options.overheadGrowthBytes();
     const space = await disk.measure();
     if (this.#task.signal.aborted) return;
     const measured: DiskReport | undefined = space && {
       device: space.device ?? '',
       freeBytes: space.freeBytes,
-      watermarkBytes: Math.ceil(space.watermarkBytes),
+      watermarkBytes: Math.ceil(space.watermarkBytes) + growthBytes,
       reclaimableBytes,
     };
     report({ disk: measured, topics: [...topics.values()] });

@@ -29,6 +29,8 @@ export interface DiskMonitorOptions {
   readonly minFreePercent: number;
   /** Writes the reserve, or `atMostBytes` of it, unless it already exists. */
   readonly prepareReserve: (atMostBytes?: number) => Promise<boolean>;
+  /** Called after each check, with the free space above the watermark. */
+  readonly measured?: (roomBytes: number) => void;
   readonly changed: (level: DiskSpaceLevel) => void;
 }
 
@@ -56,11 +58,14 @@ export class DiskMonitor {
     return this.#space && { ...this.#space, watermarkBytes: this.#watermark(this.#space) };
   }
 
-  /** Reads the space now, without changing the level. Returns undefined if that fails. The periodic check logs such failures. */
+  /**
+   * Reads the space now, without changing the level. Returns undefined if that fails. The periodic check logs such failures.
+   * While the broker rejects records, the watermark is the higher one at which it accepts them again.
+   */
   async measure(): Promise<(DiskSpace & { readonly watermarkBytes: number }) | undefined> {
     const { disk, directory } = this.#options;
     const space = await disk.freeSpace(directory).catch(() => undefined);
-    return space && { ...space, watermarkBytes: this.#watermark(space) };
+    return space && { ...space, watermarkBytes: this.#watermark(space) * (this.#level === 'ample' ? 1 : ENOUGH_FACTOR) };
   }
 
   /** Runs the first check immediately. */
@@ -98,6 +103,7 @@ export class DiskMonitor {
     }
     const { freeBytes } = this.#space;
     const watermark = this.#watermark(this.#space);
+    this.#options.measured?.(freeBytes - watermark);
     if (this.#level === 'ample') {
       if (freeBytes < watermark) this.#transitionTo('low');
       else await prepareReserve(isFirst && freeBytes >= watermark + PLENTY_BYTES ? FIRST_RESERVE_BYTES : undefined);

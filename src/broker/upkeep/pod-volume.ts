@@ -7,7 +7,8 @@
  *
  * Two files in the data directory hold the state:
  * - `pod` has the id of the last pod that was a member of the cluster, as UTF-8 text.
- * - `discard` is empty. It exists from the cluster's refusal until the directory has been emptied, so a crash cannot leave half of the data.
+ * - `discard` is empty. It exists from the cluster's refusal until the directory has been emptied, so a crash cannot leave half
+ *   of the data.
  */
 import type { Disk } from '../../base/environment.ts';
 import { publishFile, withFile } from '../../storage/disk/files.ts';

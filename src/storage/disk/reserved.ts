@@ -37,6 +37,11 @@ export class ReservedDisk extends DiskLayer {
     this.openFileLimit = disk.openFileLimit;
   }
 
+  /** The space that writing the reserve may still take. */
+  get unwrittenBytes(): number {
+    return this.#isComplete ? 0 : this.#options.bytes;
+  }
+
   /**
    * Writes the reserve unless it exists. Resolves with false if there was not enough space, or if the reserve is larger than `atMostBytes`.
    * Call it only when there is plenty of free space.

@@ -56,6 +56,10 @@ export class WalFiles {
     return this.#used.length + this.#free.length;
   }
 
+  get totalBytes(): number {
+    return [...this.#used, ...this.#free].reduce((sum, { size }) => sum + size, 0);
+  }
+
   get usedCount(): number {
     return this.#used.length;
   }

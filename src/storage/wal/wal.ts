@@ -195,6 +195,10 @@ export class Wal implements WriteAheadLog {
     return this.#writer.close();
   }
 
+  get growthBytes(): number {
+    return this.#writer.growthBytes;
+  }
+
   get statistics(): WalStatistics {
     return this.#writer.statistics;
   }

@@ -58,6 +58,8 @@ export interface WalOptions {
   readonly flushSegments: (group: GroupKey) => Promise<void>;
   /** Called before that. It makes the committed entries of some of the groups durable in one shared file, and returns those groups. */
   readonly shareTails?: (groups: readonly GroupKey[]) => Promise<ReadonlySet<GroupKey>>;
+  /** False while the disk is too full for more than one file beyond `settings.files`. The log then waits for recycling. Default: true. */
+  readonly mayGrow?: () => boolean;
   /** Called once, when a write or sync failed. The process must exit (hazard B25). */
   readonly failed: (error: Error) => void;
 }
@@ -236,6 +238,12 @@ export class WalWriter {
     return { flushes: this.#flushes, bytes: this.#bytes, fileTurns: this.#rotations, latencies: this.#latencies };
   }
 
+  /** The space that the log will still take as it is written, without the files that `mayGrow` allows. */
+  get growthBytes(): number {
+    const { files, fileBytes } = this.#options.settings;
+    return Math.max(0, (files + 1) * fileBytes - this.#files.totalBytes);
+  }
+
   #kick(): void {
     if (this.#flushing !== undefined || this.#failure !== undefined || this.#starting) return;
     this.#flushing = this.#flushAll();
@@ -379,7 +387,8 @@ export class WalWriter {
     const progressed = () => this.#stall.progressed();
     while (this.#files.freeCount === 0) {
       if (this.#failure !== undefined) throw this.#failure;
-      const full = this.#files.count >= 2 * this.#options.settings.files;
+      const { settings, mayGrow } = this.#options;
+      const full = this.#files.count >= (mayGrow?.() === false ? settings.files + 1 : 2 * settings.files);
       if (this.#preparing === 'creating' || (this.#preparing === 'syncing' && full)) await this.#preparation;
       else if (this.#preparing !== 'moving' || !(await this.#retireOldest())) await this.#files.create({ progressed });
     }

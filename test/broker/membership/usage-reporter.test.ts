@@ -19,6 +19,7 @@ async function started() {
     partitions: { all: () => broker.replicas },
     disk: { measure: async () => ({ device: '8:1', freeBytes: 1000, watermarkBytes: 49.5 }) },
     metadata: { image: emptyImage, subscribe },
+    overheadGrowthBytes: () => 200,
     backlog: () => broker.backlog,
     deleteDelayMs: () => DELETE_DELAY_MS,
     report: (usage) => broker.reports.push(usage),
@@ -31,7 +32,7 @@ test('it reports at once, then periodically, and sooner after a change of the me
   const { environment, reports, changeMetadata } = await started();
   expect(reports).toEqual([
     {
-      disk: { device: '8:1', freeBytes: 1000, watermarkBytes: 50, reclaimableBytes: 0 },
+      disk: { device: '8:1', freeBytes: 1000, watermarkBytes: 250, reclaimableBytes: 0 },
       topics: [{ topicId: 't', partitions: [0, 3], bytes: [100, 40], endOffsets: [7, 7] }],
     },
   ]);

@@ -128,3 +128,16 @@ test('health reports a metadata quorum with its majority in one rack, and its re
   await world.run(5_000);
   expect(await findingOf(world, 'controllers-in-one-rack')).toBeUndefined();
 });
+
+test("a repair onto a new broker leaves room for that broker's write-ahead log, which has not reached its size yet", async () => {
+  const machines = [60, 60, 60, 36].map((diskMib, at) => ({ rack: 'abcc'[at], diskMib }));
+  const settings = { 'flotilla.wal.file.bytes': '4MiB', 'flotilla.wal.file.count': 4, 'flotilla.balancer.mode': 'repair' };
+  await using world = await BalancingWorld.start({ seed: 1, machines, started: 3, settings });
+  await world.fill('orders', 10, 2 * MIB);
+  await world.start(4);
+  world.cluster.powerCut(3);
+  await world.run(2 * REPLACE_AFTER_MS);
+  const { blocked, brokers } = await world.untilAtRest();
+  expect(blocked[0]).toMatchObject({ reason: 'lost-replica', cause: 'no-space' });
+  expect(brokers[3].replicas).toBeGreaterThan(3);
+});

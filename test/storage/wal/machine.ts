@@ -21,6 +21,8 @@ export class WalMachine {
   readonly flushed: GroupKey[] = [];
   flushSegments = async (group: GroupKey): Promise<void> => void this.flushed.push(group);
 
+  mayGrow = true;
+
   /** Returns a machine with an empty disk. */
   static async create(): Promise<WalMachine> {
     const machine = new WalMachine();
@@ -34,7 +36,15 @@ export class WalMachine {
     const recovery = await recoverWal({ disk, path: 'wal', fileBytes: settings.fileBytes, checksums, log: silentLogger });
     const flushSegments = (group: GroupKey) => this.flushSegments(group);
     const failed = (error: Error) => void this.failures.push(error);
-    const options = { environment, crc32: checksums.crc32, log: silentLogger, settings, flushSegments, failed };
+    const options = {
+      environment,
+      crc32: checksums.crc32,
+      log: silentLogger,
+      settings,
+      flushSegments,
+      failed,
+      mayGrow: () => this.mayGrow,
+    };
     const wal = new Wal(options, recovery.files, recovery.groups, recovery.position);
     await wal.start(recovery.position.unproven, recovery.unprovenFiles);
     return { wal, recovered: recovery.recovered, unproven: recovery.position.unproven.size };

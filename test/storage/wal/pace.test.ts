@@ -7,8 +7,9 @@ import { A, chainOf, groupKey, nextEntry } from '../fixture.ts';
 import { idle, SMALL, WalMachine, write } from './machine.ts';
 
 /** Fills the log until it waits for the segments of `count` groups. Each sync ends when the test says so. */
-async function waitingFor(count: number, fileBytes: number) {
+async function waitingFor(count: number, fileBytes: number, mayGrow = true) {
   const machine = await WalMachine.create();
+  machine.mayGrow = mayGrow;
   const { wal } = await machine.start({ ...SMALL, fileBytes });
   await wal.append(Array.from({ length: count }, (_, at) => write(groupKey(10 + at), chainOf(1))).flat());
   const syncs: PromiseWithResolvers<void>[] = [];
@@ -92,4 +93,17 @@ it('fails the writes that it holds back if a segment cannot be synced', async ()
   syncs.shift()?.reject(new Error('EIO'));
   expect((await writing).message).toContain('could not be written: EIO');
   expect(machine.failures).toHaveLength(1);
+});
+
+it.each([
+  [true, 2 * SMALL.files],
+  [false, SMALL.files + 1],
+])('with room to grow: %s, it takes %i files and then waits for the segments', async (mayGrow, files) => {
+  const { machine, wal, syncs, settled } = await waitingFor(1, SMALL.fileBytes, mayGrow);
+  expect([(await machine.disk.list('wal')).length, wal.growthBytes]).toEqual([files, 0]);
+  const before = await settled();
+  syncs.shift()?.resolve();
+  await idle();
+  expect(wal.syncedIndex(A)).toBeGreaterThan(before);
+  machine.disk.crash();
 });
