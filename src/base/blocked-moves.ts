@@ -38,7 +38,8 @@ export function describeBlockedMoves(blocked: BlockedMoves): BlockedMovesText {
     case 'no-majority':
       return {
         message: `${what}, because no majority of the replicas is available.`,
-        remedy: 'Start the missing brokers. If they are permanently lost, use `flotilla partition recover`.',
+        remedy:
+          'Start the missing brokers. If they or their disks are permanently lost, use `flotilla partition recover`, with `--empty` if no replica is left.',
       };
     case 'balancer-off':
       return { message: `${what}, because the balancer is off.`, remedy: `Run \`flotilla config set cluster ${BALANCER_MODE}=repair\`.` };

@@ -35,7 +35,7 @@ export function runToEnd<Result>(computation: Sliced<Result>): Result {
 export async function runInSlices<Result>(
   computation: Sliced<Result>,
   scheduler: Pick<Scheduler, 'nextTurn'>,
-  signal: AbortSignal,
+  signal: { readonly aborted: boolean },
 ): Promise<{ readonly result: Result; readonly slices: number } | undefined> {
   for (let slices = 0; !signal.aborted; slices++) {
     const step = computation.next();

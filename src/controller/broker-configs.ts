@@ -1,4 +1,5 @@
 /** Dynamic settings of brokers and of the cluster. Corresponds to Kafka's IncrementalAlterConfigs for brokers (KIP-226, KIP-339). */
+import { BALANCER_MODE } from '../base/balancer-status.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
@@ -21,6 +22,10 @@ export function brokerConfigRecords(
   if (!isKnown && (Object.keys(set).length > 0 || !image.brokerConfigs.has(brokerId))) {
     const all = [...image.brokers.keys()].sort((a, b) => a - b).join(', ');
     throw new FlotillaError('INVALID_REQUEST', `Broker ${brokerId} does not exist. The brokers are ${all}.`);
+  }
+  if (brokerId !== undefined && BALANCER_MODE in set) {
+    const reason = 'because it would apply only while that broker is the controller';
+    throw new FlotillaError('INVALID_CONFIG', `${BALANCER_MODE} cannot be set for one broker, ${reason}. Set it for the cluster.`);
   }
   const before = image.brokerConfigs.get(brokerId) ?? new Map<string, string>();
   checkBefore(expected === undefined ? undefined : new Map(Object.entries(expected)), before);

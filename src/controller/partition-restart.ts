@@ -56,13 +56,15 @@ export function restartPartitionRecords(
   const disk = must(placement.disks[must(placement.partitions[0]?.[0], 'a replica was placed')], 'the disk of a placed replica');
 
   const { bucketEndOffset } = survey;
-  const knownEndOffset = Math.max(
+  const highestOffset = Math.max(
     survey.knownEndOffset,
     bucketEndOffset,
     lastEndOffset(topicId, partition.partition) ?? 0,
     restartOffsetOf(partition),
     ...partition.recoveries.map(({ endOffset }) => endOffset),
   );
+  // The offsets below the start of an earlier restart were skipped, so that start does not show that any was given out.
+  const knownEndOffset = highestOffset > restartOffsetOf(partition) ? highestOffset : (newest?.restart?.knownEndOffset ?? 0);
   const queueGroups = isMirroring(topic) ? [] : [...new Set(survey.queueGroups)].sort();
   return [
     {
@@ -74,7 +76,7 @@ export function restartPartitionRecords(
       directoryId: disk.directoryId,
       leaderEpoch: Math.max(partition.leaderEpoch, request.term) + TERM_MARGIN,
       atMs,
-      restart: { startOffset: startOffsetFor(topic, knownEndOffset), knownEndOffset, bucketEndOffset, queueGroups },
+      restart: { startOffset: startOffsetFor(topic, highestOffset), knownEndOffset, bucketEndOffset, queueGroups },
     },
   ];
 }

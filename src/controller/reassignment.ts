@@ -12,7 +12,7 @@
  */
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId, ReplicaId } from '../base/ids.ts';
-import type { MoveReason } from '../base/move-reasons.ts';
+import { isBackgroundMove, type MoveReason } from '../base/move-reasons.ts';
 import { BALANCER_LEVEL, MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
 import {
   isRetiring,
@@ -140,7 +140,10 @@ function moved(
   const what = `${topic.name}-${partition.partition}`;
   checkBrokers(what, brokers);
   const assigned = wantedReplicas(partition);
-  if (sameBrokers(assigned, brokers) && !assigned.some((replica) => isLost(image, partition, replica))) return [];
+  if (sameBrokers(assigned, brokers) && !assigned.some((replica) => isLost(image, partition, replica))) {
+    // A new target with the same replicas makes the balancer's move the operator's, which ends its throttle.
+    return isBackgroundMove(partition.target?.reason) ? [targetRecord(topic, partition, assigned)] : [];
+  }
   checkFree(topic, partition);
   return [
     targetRecord(

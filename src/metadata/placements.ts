@@ -2,8 +2,8 @@
  * Records, from feature level 17, that tell the balancer's decisions from those of operators (docs/adr/0054).
  *
  *   56  pinPartitions  uuid topicId, u8 pinned, partitions
- *   57  moveReason     uuid topicId, varint partition, u8 reason (its position in {@link moveReasons}). It follows the setTarget record
- *                      that it explains, in the same entry.
+ *   57  moveReason     uuid topicId, varint partition, u8 reason (its position in {@link moveReasons}). It explains the partition's
+ *                      current target, and usually follows its setTarget record in the same entry.
  *
  * `partitions` is: varint count, and for each in ascending order, a varint with the number of partitions skipped since the previous one.
  *

@@ -553,3 +553,10 @@ test('the checkpoint of a large image is written in slices, and holds the state 
   expect(Buffer.compare(stored.state, expected)).toBe(0);
   expect(stored.index).toBe(decodeImage(stored.state).index);
 });
+
+test("the balancer's mode cannot be set for one broker", async () => {
+  const node = await cluster(3);
+  const change = { type: 'alterBrokerConfigs', set: { 'flotilla.balancer.mode': 'off' }, remove: [] };
+  await expect(node.operate({ ...change, brokerId: 1 })).rejects.toThrow(/Set it for the cluster/);
+  await node.operate({ ...change, brokerId: undefined });
+});

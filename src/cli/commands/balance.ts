@@ -4,6 +4,7 @@ import { balanceInput, brokerLoads, keepsPin } from '../../admin/balance.ts';
 import { type Layout, readLayout } from '../../admin/layout.ts';
 import { preferredTransfers, transferAll } from '../../admin/preferred-leaders.ts';
 import { describeBlockedMoves } from '../../base/blocked-moves.ts';
+import { isBackgroundMove } from '../../base/move-reasons.ts';
 import { MIN_LOAD } from '../../controller/leader-spread.ts';
 import { planBalance } from '../../controller/planner/plans.ts';
 import type { PlannedMove } from '../../controller/planner/types.ts';
@@ -27,14 +28,20 @@ export async function balanceCluster(session: Session, { dryRun = false, brokers
   const { admin } = client;
   const layout = await readLayout(admin, undefined, session.call);
   const { moves, blocked } = planBalance(...balanceInput(layout, only, MIN_LOAD));
-  await printPlan(session, layout, moves, blocked.length > 0);
+  const running = await admin.listReassignments([], session.call);
+  await printPlan(session, layout, moves, withoutMovesText(running.length, blocked.length > 0));
+  // Asking for the balancer's own moves ends their throttle.
+  const throttled = running.filter(({ reason }) => isBackgroundMove(reason));
+  const takenOver = throttled.map(({ topic, topicId, partition, target }) => ({ topic, topicId, partition, target, pin: false }));
+  if (takenOver.length > 0)
+    session.note(`The plan also finishes ${count(takenOver.length, 'move')} of the balancer, without its throttle.`);
   const unpinned = moves.filter((move) => move.pinned && !keepsPin(move));
   if (unpinned.length > 0) session.note(`The plan moves and unpins ${count(unpinned.length, 'partition')} that an operator placed.`);
   for (const { message, remedy } of blocked.map(describeBlockedMoves)) session.note(`${message} ${remedy}`);
-  if (dryRun || moves.length === 0) return;
-  const { done, failed } = await executeMoves(session, admin, movesOf(layout, moves), atATime);
+  if (dryRun || moves.length + takenOver.length === 0) return;
+  const { done, failed } = await executeMoves(session, admin, [...takenOver, ...movesOf(layout, moves)], atATime);
   const transfers = await preferredTransfers(admin, undefined, session.call);
-  const moved = new Set(moves.map(nameOf));
+  const moved = new Set([...takenOver, ...moves].map(nameOf));
   const led = await transferAll(
     admin,
     transfers.filter((transfer) => moved.has(nameOf(transfer))),
@@ -60,7 +67,12 @@ function movesOf({ partitions }: Layout, moves: readonly PlannedMove[]): Move[] 
     });
 }
 
-async function printPlan(session: Session, layout: Layout, moves: readonly PlannedMove[], isBlocked: boolean): Promise<void> {
+function withoutMovesText(running: number, isBlocked: boolean): string {
+  if (running > 0) return `moving: the table counts ${count(running, 'move')} in progress, and nothing else needs to move`;
+  return isBlocked ? 'blocked: nothing can move' : 'balanced: nothing to move';
+}
+
+async function printPlan(session: Session, layout: Layout, moves: readonly PlannedMove[], withoutMoves: string): Promise<void> {
   const rows = brokerLoads(layout, moves);
   if (session.json) {
     const shownMoves = moves.map(({ topic, partition, replicas: from, target: to, bytes }) => ({ topic, partition, from, to, bytes }));
@@ -77,6 +89,5 @@ async function printPlan(session: Session, layout: Layout, moves: readonly Plann
     change(byteSize(before.bytes), byteSize(after.bytes)),
   ]);
   await session.out.line(table(['BROKER', 'RACK', ...machines.heading, 'REPLICAS', 'LEADS BY PREFERENCE', 'SIZE'], cells, session.colour));
-  const withoutMoves = isBlocked ? 'blocked: nothing can move' : 'balanced: nothing to move';
   await session.out.line(`\n${moves.length === 0 ? withoutMoves : movesText(moves, session.colour)}`);
 }

@@ -117,7 +117,7 @@ export async function decommission(session: Session, id: number | undefined, opt
   const stay = 'Replicas that cannot move stay on the broker, which leaves once they have moved. Stopping it earlier loses those replicas.';
   await change(session, { subject, state: 'decommissioning', risk: stay, ...options }, (brokers, bytes) => {
     if (brokers.length === 0) return { left: 0, text: `${name} has left the cluster` };
-    const size = bytes === undefined ? '' : ` of ${byteSize(bytes)}`;
+    const size = bytes === undefined || sum(brokers, 'replicas') === 0 ? '' : ` of ${byteSize(bytes)}`;
     const replicas = `${count(sum(brokers, 'replicas'), 'replica')}${size} (${sum(brokers, 'leaving')} moving)`;
     return { left: 1, text: `${name} is leaving: ${count(leadershipsOf(brokers), 'leadership')} and ${replicas} left` };
   });

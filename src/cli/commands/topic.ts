@@ -60,11 +60,14 @@ export async function listTopics(session: Session, { internal = false }: { reado
 export async function describeTopic(session: Session, name: string): Promise<void> {
   await using client = await session.connect();
   const topic = await client.admin.describeTopic(name, session.call);
+  const listed = await client.admin.listTopics({ ...session.call, names: [name], internal: true });
+  const pins = listed.find((each) => each.name === name)?.partitions ?? [];
+  const pinned = new Set(pins.filter((each) => each.pinned).map(({ partition }) => partition));
   if (session.json) {
     return void (await session.out.json({
       name: topic.name,
       topicId: topic.topicId,
-      partitions: topic.partitions.map(partitionJson),
+      partitions: topic.partitions.map((each) => ({ ...partitionJson(each), ...(pinned.has(each.partition) && { pinned: true }) })),
       configs: topic.configs,
       mirror: topic.mirror,
     }));
@@ -93,6 +96,7 @@ export async function describeTopic(session: Session, name: string): Promise<voi
   ]);
   const head = ['PARTITION', 'LEADER', 'EPOCH', 'REPLICAS', 'IN SYNC', 'START', 'HIGH WATERMARK', 'SIZE', 'IN', 'RECORDS IN', 'OUT'];
   await session.out.line(table([...head, 'LAST STABLE'], rows, session.colour));
+  if (pinned.size > 0) await session.out.line(`pinned, so the balancer leaves them alone: partitions ${[...pinned].join(', ')}`);
   await printTiers(session, topic.partitions);
   await printOpenTransactions(session, topic.partitions);
   await printHotKeys(session, topic.partitions);

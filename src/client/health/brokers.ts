@@ -1,7 +1,7 @@
 /** Findings about brokers: availability, disks, overload, clocks, balance, releases, controllers and scrubs. */
 
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import { byMachine } from '../../base/failure-domains.ts';
+import { byMachine, domainsOf, sharedDomainCount } from '../../base/failure-domains.ts';
 import { many } from '../../base/format-value.ts';
 import { UnreachableBrokerError } from '../cluster/reachability.ts';
 import { type Finding, finding, isOrAre, Tally } from './findings.ts';
@@ -109,13 +109,16 @@ function wrongAddressFindings({ report }: HealthView): Finding[] {
 }
 
 /** Returns a sentence on whether other brokers can take over the replicas of those that are down, or '' if there are no such replicas. */
-function rebuilding({ report, reports, dataBrokers, mostReplicas, replicas }: HealthView, down: number): string {
+function rebuilding({ report, reports, dataBrokers, mostReplicas, replicas, balancer }: HealthView, down: number): string {
   const affected = report.brokers.some(
     ({ brokerId, told: reported }) => reported instanceof FlotillaError && (replicas.get(brokerId) ?? 0) > 0,
   );
   if (!affected) return '';
   const lacking = mostReplicas - byMachine(dataBrokers.filter(({ brokerId }) => reports.has(brokerId))).length;
   const theirs = down === 1 ? 'its replicas' : 'their replicas';
+  if (balancer?.mode === 'off') return ` The balancer is off, so no other broker takes over ${theirs}.`;
+  // The time has passed, and another finding says what the repair lacks.
+  if (lacking <= 0 && balancer?.blocked.some(({ reason }) => reason === 'lost-replica')) return '';
   if (lacking <= 0) return ` Otherwise other brokers take over ${theirs} after broker.replace.after.ms.`;
   const what = report.brokers.some(({ machine }) => machine !== undefined) ? 'machine' : 'broker';
   const more = lacking === 1 ? `another ${what}` : `${lacking} more ${what}s`;
@@ -225,15 +228,24 @@ function clockFindings({ reports }: HealthView): Finding[] {
   return finding('clock-wrong', 'degraded', wrong, message, 'Correct the clock, and keep it synchronized with NTP.');
 }
 
-/** A machine holds one replica of a partition however many brokers it runs, so only brokers on equally sized machines are compared. */
+/**
+ * A machine holds one replica of a partition however many brokers it runs, and a small rack as many as a large one.
+ * So only brokers on equally sized machines in equally sized racks are compared.
+ */
 function balanceFindings(view: HealthView): Finding[] {
   // A balancer that may move every partition evens out the counts itself, as far as racks and disks allow.
   const { balancer } = view;
   if (balancer?.protects && balancer.mode === 'full' && balancer.pinnedPartitions === 0) return [];
-  const machines = byMachine(view.dataBrokers.filter(({ brokerId }) => view.reports.has(brokerId) && view.stateOf(brokerId) === 'active'));
-  const sizes = new Set(machines.map(({ length }) => length));
-  const idsOf = (size: number) => machines.flatMap((on) => (on.length === size ? on.map(({ brokerId }) => brokerId) : []));
-  return [...sizes].flatMap((size) => unevenFindings(view, idsOf(size)));
+  const active = view.dataBrokers.filter(({ brokerId }) => view.reports.has(brokerId) && view.stateOf(brokerId) === 'active');
+  const sizeOf = (level: 'rack' | 'machine', broker: (typeof active)[number]) => sharedDomainCount(level, domainsOf(broker), domains);
+  const domains = active.map(domainsOf);
+  const comparable = Map.groupBy(active, (broker) => `${sizeOf('rack', broker)} ${sizeOf('machine', broker)}`);
+  return [...comparable.values()].flatMap((brokers) =>
+    unevenFindings(
+      view,
+      brokers.map(({ brokerId }) => brokerId),
+    ),
+  );
 }
 
 function unevenFindings(view: HealthView, ids: readonly number[]): Finding[] {

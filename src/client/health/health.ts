@@ -185,7 +185,7 @@ const conditionTexts: Readonly<
     severity: 'unavailable',
     describe: (count) => `${isOrAre(count)} offline, because no majority of the replicas is available.`,
     remedy:
-      'Start the missing brokers. A partition elects a leader once a majority of its replicas is back. If the brokers are permanently lost, use `flotilla partition recover`, with `--empty` if no replica is left.',
+      'Start the missing brokers. A partition elects a leader once a majority of its replicas is back. If the brokers or their disks are permanently lost, use `flotilla partition recover`, with `--empty` if no replica is left.',
   },
   leaderless: {
     severity: 'unavailable',

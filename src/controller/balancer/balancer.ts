@@ -147,7 +147,7 @@ export class Balancer {
     this.#isEvening = review.isEvening;
     if (review.hasRequestedMoves) this.#requestedMs = environment.monotonicMs();
     this.#logBlocked(review, gone);
-    if (review.moves.length + review.cancelled.length > 0 || removalRecords(review.image).length > 0) {
+    if (review.moves.length + review.cancelled.length + review.escalated.length > 0 || removalRecords(review.image).length > 0) {
       const isCommitted = await this.#options.commit((newest) =>
         requests === this.#requests ? this.#recordsOf(newest, review, gone) : [],
       );

@@ -8,7 +8,7 @@ import type { MetadataRecord } from '../../metadata/records.ts';
 import type { PlannedMove } from '../planner/types.ts';
 import { heldOn, ReplicaIds, targetRecord, wantedReplicas } from '../reassignment.ts';
 import { hasHealthyMajority } from '../replica-health.ts';
-import type { PartitionOfTopic } from './survey.ts';
+import type { EscalatedMove, PartitionOfTopic } from './survey.ts';
 
 /** What one review has decided, and the image that it was based on. */
 export interface Decisions {
@@ -16,12 +16,19 @@ export interface Decisions {
   readonly moves: readonly PlannedMove[];
   /** The partitions whose moves are cancelled. */
   readonly cancelled: readonly PartitionOfTopic[];
+  readonly escalated: readonly EscalatedMove[];
 }
 
 /** Returns the records for those decisions that are still valid in `newest`. The next review decides again about the others. */
-export function decisionRecords(newest: MetadataImage, { image, moves, cancelled }: Decisions): MetadataRecord[] {
+export function decisionRecords(newest: MetadataImage, { image, moves, cancelled, escalated }: Decisions): MetadataRecord[] {
   if (newest.brokers !== image.brokers) return [];
   const records: MetadataRecord[] = [];
+  // These come first, because a new target for the same partition replaces the reason.
+  for (const move of escalated) {
+    const { topic, partition, reason } = move;
+    if (unchanged(newest, move) !== undefined)
+      records.push({ type: 'moveReason', topicId: topic.topicId, partition: partition.partition, reason });
+  }
   const ids = new ReplicaIds(newest);
   // A move that was planned on top of a cancelled one would set a second target in the same entry.
   const decided = new Set<PartitionOfTopic['partition']>();

@@ -40,14 +40,14 @@ export interface Review extends Decisions {
 /** The last goal that a review pursues, and what the later goals of its mode wait for. */
 interface Scope {
   readonly upTo: NextMovesOptions['upTo'];
-  readonly waitingFor?: string;
+  readonly waitingFor?: string | undefined;
 }
 
 export function* reviewCluster(options: ReviewOptions): Sliced<Review> {
   const { image, reports, mode, gone } = options;
   const obstacles = new Obstacles();
   const survey = yield* surveyCluster({ image, reports, mode, gone, obstacles });
-  const { counts, overflowing } = survey;
+  const { counts, overflowing, escalated } = survey;
   const scope = scopeOf(options, survey);
   const limits = { maxRepairs: REPAIRS_AT_A_TIME - counts.repairing, maxMoves: MOVES_AT_A_TIME - counts.copying };
   const partitions = image.featureLevel < MOVING_REPLICAS_LEVEL ? [] : survey.partitions;
@@ -68,7 +68,15 @@ export function* reviewCluster(options: ReviewOptions): Sliced<Review> {
     pinnedPartitions: counts.pinned,
     brokers: dataBrokers.sort(([a], [b]) => a - b).map(([, capacity]) => capacity),
   };
-  return { image, moves: plan.moves, cancelled: overflowing, isEvening: plan.isEvening, hasRequestedMoves: counts.requested > 0, report };
+  return {
+    image,
+    moves: plan.moves,
+    cancelled: overflowing,
+    escalated,
+    isEvening: plan.isEvening,
+    hasRequestedMoves: counts.requested > 0,
+    report,
+  };
 }
 
 /**
@@ -76,16 +84,16 @@ export function* reviewCluster(options: ReviewOptions): Sliced<Review> {
  * for bandwidth. Evening out also waits for absent brokers and for an operator's own moves, because those change what is even.
  */
 function scopeOf({ image, mode, gone, areBrokersSettled, areRequestsSettled }: ReviewOptions, { counts }: Survey): Scope {
-  if (mode === 'off') return { upTo: 'restore' };
+  const staying = [...image.brokers.values()].filter((broker) => !isRetiring(broker) && !gone.has(broker.brokerId));
+  const down = staying.find(({ fenced }) => fenced);
+  const downBroker = down && `broker ${down.brokerId} to return`;
+  if (mode === 'off') return { upTo: 'restore', waitingFor: downBroker };
   // Below this level the cluster cannot tell an operator's placement from any other, so it must leave them all alone.
   if (image.featureLevel < BALANCER_LEVEL) return { upTo: 'restore', waitingFor: `feature level ${BALANCER_LEVEL}` };
   if (!areBrokersSettled) return { upTo: 'restore', waitingFor: 'the brokers to settle after a start or a stop' };
-  if (mode === 'repair') return { upTo: 'protect' };
-  for (const broker of image.brokers.values()) {
-    if (isRetiring(broker) || gone.has(broker.brokerId)) continue;
-    if (broker.state === 'draining') return { upTo: 'protect', waitingFor: `broker ${broker.brokerId} to be undrained` };
-    if (broker.fenced) return { upTo: 'protect', waitingFor: `broker ${broker.brokerId} to return` };
-  }
+  if (mode === 'repair' || down !== undefined) return { upTo: 'protect', waitingFor: downBroker };
+  const drained = staying.find(({ state }) => state === 'draining');
+  if (drained !== undefined) return { upTo: 'protect', waitingFor: `broker ${drained.brokerId} to be undrained` };
   if (counts.requested > 0 || !areRequestsSettled) return { upTo: 'protect', waitingFor: 'the requested moves to end' };
   return { upTo: 'even' };
 }

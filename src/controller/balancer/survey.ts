@@ -1,9 +1,11 @@
 /** Turns the metadata and the brokers' reports into the planner's input, and counts the moves in progress. */
+
 import type { BalancerMode, BrokerCapacity } from '../../base/balancer-status.ts';
 import { Effort, type Sliced } from '../../base/effort.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { isInternal } from '../../base/internal-topics.ts';
 import { leaderRacksOf } from '../../base/leader-racks.ts';
+import { isBackgroundMove, type MoveReason } from '../../base/move-reasons.ts';
 import { OPERATIONS_LEVEL } from '../../metadata/feature-levels.ts';
 import {
   acceptsReplicas,
@@ -50,12 +52,18 @@ export interface PartitionOfTopic {
   readonly partition: PartitionImage;
 }
 
+/** A move in progress that gets a more urgent reason. */
+export interface EscalatedMove extends PartitionOfTopic {
+  readonly reason: MoveReason;
+}
+
 export interface Survey {
   readonly brokers: readonly PlannerBroker[];
   readonly partitions: readonly PlannerPartition[];
   readonly capacities: ReadonlyMap<BrokerId, BrokerCapacity>;
   /** The balancer's own moves that no longer fit on their destinations. */
   readonly overflowing: readonly PartitionOfTopic[];
+  readonly escalated: readonly EscalatedMove[];
   readonly counts: SurveyCounts;
 }
 
@@ -91,6 +99,7 @@ export function* surveyCluster(options: SurveyOptions): Sliced<Survey> {
   const counts: SurveyCounts = { moving: 0, copying: 0, repairing: 0, requested: 0, unmeasured: 0, catchingUp: 0, pinned: 0 };
   const partitions: PlannerPartition[] = [];
   const overflowing: PartitionOfTopic[] = [];
+  const escalated: EscalatedMove[] = [];
   const cancelledBytes = new Map<string, number>();
   for (const topic of image.topics.values()) {
     const leaderRacks = leaderRacksOf(topic);
@@ -108,6 +117,8 @@ export function* surveyCluster(options: SurveyOptions): Sliced<Survey> {
       if (isWhole && partition.target === undefined && partition.lagging !== undefined) counts.catchingUp++;
       if (partition.target !== undefined) {
         countMove(counts, image, partition);
+        const reason = escalatedReason(options, partition);
+        if (reason !== undefined) escalated.push({ topic, partition, reason });
         if (overflows(options, capacities, cancelledBytes, { topic, partition }, bytes)) overflowing.push({ topic, partition });
       }
       partitions.push({
@@ -125,7 +136,7 @@ export function* surveyCluster(options: SurveyOptions): Sliced<Survey> {
     }
   }
   const brokers = Array.from(image.brokers.values(), (broker) => plannerBrokerOf(options, broker, capacities.get(broker.brokerId)));
-  return { brokers, partitions, capacities, overflowing, counts };
+  return { brokers, partitions, capacities, overflowing, escalated, counts };
 }
 
 function plannerBrokerOf(
@@ -187,6 +198,14 @@ function needOf({ image, reports, gone }: SurveyOptions, partition: PartitionIma
   if (isRetiring(broker)) return isHealthy(image, partition, replica) ? 'retire' : 'replace';
   if (!isLost(image, partition, replica)) return undefined;
   return broker.fenced || !reports.hasReported(replica.brokerId) ? 'await' : 'rebuild';
+}
+
+/** Returns the new reason for a throttled move that has become urgent, because a replica has been lost or must leave since it began. */
+function escalatedReason(options: SurveyOptions, partition: PartitionImage): MoveReason | undefined {
+  if (!isBackgroundMove(partition.target?.reason)) return undefined;
+  const needs = partition.replicas.flatMap((replica) => needOf(options, partition, replica) ?? []);
+  if (needs.length === 0) return undefined;
+  return needs.every((need) => need === 'retire') ? 'decommission' : 'lost-replica';
 }
 
 function countMove(counts: SurveyCounts, image: MetadataImage, partition: PartitionImage): void {

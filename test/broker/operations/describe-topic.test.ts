@@ -22,6 +22,7 @@ function led(partition: number, failure?: Error) {
     partition,
     status: () => status,
     lastStableOffset: 9,
+    retention: { retentionTopicBytes: -1 },
     openTransactions: () => [],
     load: { rates: () => rates },
     replica: { log, configuration: { voters: [1, 2, 3] } },

@@ -246,6 +246,12 @@ describe('reassign unpin', () => {
     expect(out).toBe(`Unpinned ${3 - remaining.length} partitions. The balancer may move them again.\n`);
   });
 
+  it('topic describe shows what there is to unpin', async () => {
+    const { json } = await flotilla(['topic', 'describe', 'orders', '--json'], { cluster: pinned() });
+    expect(json.partitions.map((partition) => partition.pinned)).toEqual([true, undefined, true, undefined]);
+    expect((await flotilla(['topic', 'describe', 'orders'], { cluster: pinned() })).out).toContain('leaves them alone: partitions 0, 2\n');
+  });
+
   it('changes nothing if a name is unknown or the arguments are invalid', async () => {
     const fake = pinned();
     expect(await flotilla(['reassign', 'unpin', 'orders', 'clicks/7'], { cluster: fake })).toMatchObject({
@@ -322,6 +328,19 @@ describe('cluster balance', () => {
     expect(fake.reassigned).toEqual([]);
     const { json } = await flotilla(['cluster', 'balance', '--dry-run', '--json'], { cluster: fake });
     expect(json).toMatchObject({ brokers: [{ id: 1 }, {}, {}, { before: { replicas: 0 }, after: { replicas: 3 } }] });
+  });
+
+  it("takes over the balancer's throttled moves, and does not call the cluster balanced while they run", async () => {
+    const fake = cluster();
+    fake.brokerIds = [1, 2, 3];
+    fake.looksToMove = 3;
+    fake.ongoing = [{ topic: 'orders', topicId: 'f'.repeat(32), partition: 0, replicas: [1, 2], target: [1, 2, 3], reason: 'disk-usage' }];
+    const asked: string[] = [];
+    fake.onReassign = (partition) => asked.push(partition);
+    const { code, out, err } = await flotilla(['cluster', 'balance'], { cluster: fake });
+    expect([code, asked]).toEqual([0, ['orders/0']]);
+    expect(out).toContain('moving: the table counts 1 move in progress');
+    expect(err).toContain('1 partition moved');
   });
 
   it('moves a few partitions at a time until the cluster is balanced', async () => {

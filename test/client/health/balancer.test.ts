@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { assessHealth } from '../../../src/client/health/health.ts';
-import { cluster } from './fixtures.ts';
+import { cluster, topicOf } from './fixtures.ts';
 
 function findingsWith(report) {
   const balancer = { mode: 'full', isDefaultMode: true, state: 'balanced', blocked: [], pinnedPartitions: 0, brokers: [], ...report };
@@ -30,4 +30,14 @@ test.each([
 ])('a move for %s that is blocked by %s is reported as %s', (reason, cause, kind, severity, words) => {
   const blocked = [{ reason, cause, count: 1, partitions: ['orders/0'], brokers: [2], needs: [{ rack: 'b', brokers: [2], bytes: 40e9 }] }];
   expect(findingsWith({ state: 'blocked', blocked })).toMatchObject([{ kind, severity, message: expect.stringContaining(words) }]);
+});
+
+test('a broker that is alone in its rack may hold more replicas than those that share one', () => {
+  const kindsWith = (replicas: number[][]) => {
+    const report = cluster({ brokers: 5, topics: [topicOf('orders', replicas)] });
+    const brokers = report.brokers.map((broker, at) => ({ ...broker, rack: 'abccc'[at] }));
+    return assessHealth({ ...report, brokers }).findings.map(({ kind }) => kind);
+  };
+  expect(kindsWith(Array.from({ length: 30 }, (_, at) => [1, 2, 3 + (at % 3)]))).toEqual([]);
+  expect(kindsWith(Array(30).fill([1, 2, 3]))).toEqual(['replicas-uneven']);
 });

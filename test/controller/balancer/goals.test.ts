@@ -312,3 +312,48 @@ describe('a new topic', () => {
     expect(model.counts).toEqual([1, 6, 6, 7]);
   });
 });
+
+describe('a throttled move', () => {
+  function evening() {
+    const model = new Model(times(3, () => ({ capacity: 100 * GB })));
+    model.create('orders', 3, Array(8).fill(GB));
+    model.join({ capacity: 100 * GB });
+    const [{ partition, replicas, target }] = model.step().moves;
+    const source = replicas.find((brokerId) => !target.includes(brokerId));
+    return { model, partition, source, target, current: () => model.partitions[partition].image.target };
+  }
+
+  test('becomes a repair if the replica that it replaces is lost', () => {
+    const { model, source, current } = evening();
+    const before = current();
+    expect(before.reason).toBe('disk-usage');
+    model.apply([{ type: 'fenceBroker', brokerId: source }]);
+    model.step();
+    expect(current()).toEqual(before);
+    model.lose(source);
+    model.step();
+    expect(current()).toEqual({ ...before, reason: 'lost-replica' });
+  });
+
+  test('becomes part of a decommission of its source', () => {
+    const { model, source, current } = evening();
+    model.apply([{ type: 'brokerState', brokerId: source, state: 'decommissioning' }]);
+    model.step();
+    expect(current().reason).toBe('decommission');
+  });
+
+  test('loses its throttle, and keeps its new replica, if an operator asks for the same brokers', () => {
+    const { model, partition, target, current } = evening();
+    const { replicas } = current();
+    model.apply(reassignRecords(model.image, [{ topic: 'orders', partition, brokers: target }]));
+    expect([current().reason, current().replicas]).toEqual([undefined, replicas]);
+  });
+});
+
+test.each(['full', 'repair', 'off'])('in the mode %s, a cluster with a broker that is down is not called balanced', (mode) => {
+  const model = new Model(times(4, () => ({ capacity: 100 * GB })));
+  model.create('orders', 3, Array(8).fill(GB));
+  model.mode = mode;
+  model.apply([{ type: 'fenceBroker', brokerId: 3 }]);
+  expect(model.step().report).toMatchObject({ state: 'waiting', waitingFor: 'broker 3 to return' });
+});

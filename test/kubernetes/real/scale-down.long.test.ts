@@ -1,4 +1,7 @@
-/** Lowers `replicas` of a secure release in each way that deploy/kubernetes/README.md#fewer-brokers describes. The tests build on each other. */
+/**
+ * Lowers `replicas` of a secure release in each way that deploy/kubernetes/README.md#fewer-brokers describes. The tests build on each
+ * other.
+ */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run, TemporaryDirectory } from '../../processes.ts';
 import { Release, until } from './release.ts';

@@ -221,8 +221,8 @@ describe('damaged snapshots', () => {
 
   test('are distinguished from snapshots of a newer release', () => {
     const newer = encodeGroups(noGroups);
-    newer[0] = 8;
-    expect(() => groupsMachine.decodeState(newer)).toThrow(/groups checkpoint has format 8, which this broker cannot read\. Upgrade/);
+    newer[0] = 9;
+    expect(() => groupsMachine.decodeState(newer)).toThrow(/groups checkpoint has format 9, which this broker cannot read\. Upgrade/);
   });
 
   test('with a huge item count are refused before anything is allocated', () => {
