@@ -1,4 +1,5 @@
 /** Lets an empty fourth broker join three full ones, and measures the bytes that move and a producer's latency meanwhile. */
+import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,7 +18,8 @@ const TOPICS = [
   { name: 'small', partitions: 24, share: 0.05 },
 ];
 const RECORDS_PER_SECOND = 500;
-const POLL_INTERVAL_MS = 250;
+/** Each poll asks every broker for its health, which would add to the latency if it were frequent. */
+const POLL_INTERVAL_MS = 1_000;
 const MOVE_WITHIN_MS = 300_000;
 
 interface Round {
@@ -56,6 +58,9 @@ async function measureRound({ largestPartitionBytes, baselineSeconds }: Scale): 
   }
   const forSeconds = (seconds: number) => sleep(seconds * 1000);
   await latenciesUntil(client, forSeconds(baselineSeconds / 2));
+  // Otherwise the kernel writes the topics' last pages during the baseline, which would flatter the ratio.
+  execFileSync('sync');
+  await latenciesUntil(client, forSeconds(baselineSeconds / 4));
   const without = await latenciesUntil(client, forSeconds(baselineSeconds));
 
   await admin.changeBrokerState(NEWCOMER, 'active');

@@ -50,13 +50,12 @@ test('after each restart, it waits for the brokers to settle and for the replica
   await run(SETTLE_MS - 5000);
   model.apply([{ type: 'fenceBroker', brokerId: 2 }]);
   await run(1000);
-  model.revive(2);
+  model.apply([{ type: 'unfenceBroker', brokerId: 2 }]);
   await run(SETTLE_MS - 1000);
   expect([moving(), balancer.report(model.image).state]).toEqual([0, 'waiting']);
   await run(3000);
   expect(balancer.report(model.image)).toMatchObject({ state: 'waiting', waitingFor: 'replicas to catch up' });
-  const lists = times(12, (partition) => ({ partition, brokers: [] }));
-  model.apply([{ type: 'laggingReplicas', topicId: model.partitions[0].topicId, lists }]);
+  model.revive(2);
   await run(1000);
   expect([moving(), balancer.report(model.image).state]).toEqual([8, 'moving']);
 });

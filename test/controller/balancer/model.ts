@@ -65,8 +65,13 @@ export class Model {
     this.gone.add(brokerId);
   }
 
+  /** The broker returns, and its replicas catch up. */
   revive(brokerId: number): void {
     this.apply([{ type: 'unfenceBroker', brokerId }]);
+    for (const { topicId, partitions } of this.image.topics.values()) {
+      const lists = partitions.map(({ partition, lagging = [] }) => ({ partition, brokers: lagging.filter((id) => id !== brokerId) }));
+      this.apply([{ type: 'laggingReplicas', topicId, lists }]);
+    }
     this.gone.delete(brokerId);
   }
 
