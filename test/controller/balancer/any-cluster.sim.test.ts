@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { byMachine } from '../../../src/base/failure-domains.ts';
 import { MOVES_AT_A_TIME, REPAIRS_AT_A_TIME } from '../../../src/controller/balancer/review.ts';
 import { BALANCE_FILL_LIMIT, REPAIR_FILL_LIMIT } from '../../../src/controller/planner/rules.ts';
-import { reassignRecords } from '../../../src/controller/reassignment.ts';
+import { addedReplicas, reassignRecords } from '../../../src/controller/reassignment.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { GB, Model, times } from './model.ts';
 
@@ -38,7 +38,7 @@ function drawCluster(random: SeededRandom) {
 /** Runs one review, and checks the hard constraints for each of its moves. */
 function checkedStep(model: Model): void {
   const pinned = new Set(model.partitions.filter(({ image }) => image.pinned).map(({ name }) => name));
-  const copyingBefore = model.partitions.filter(({ image }) => image.target !== undefined).length;
+  const copyingBefore = model.partitions.filter(({ image }) => addedReplicas(image).length > 0).length;
   const { moves } = model.step();
   const { partitions } = model;
   for (const { topic, partition, replicas, target, reason, bytes } of moves) {
