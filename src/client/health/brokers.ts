@@ -237,15 +237,14 @@ function balanceFindings(view: HealthView): Finding[] {
   const { balancer } = view;
   if (balancer?.protects && balancer.mode === 'full' && balancer.pinnedPartitions === 0) return [];
   const active = view.dataBrokers.filter(({ brokerId }) => view.reports.has(brokerId) && view.stateOf(brokerId) === 'active');
-  const sizeOf = (level: 'rack' | 'machine', broker: (typeof active)[number]) => sharedDomainCount(level, domainsOf(broker), domains);
-  const domains = active.map(domainsOf);
-  const comparable = Map.groupBy(active, (broker) => `${sizeOf('rack', broker)} ${sizeOf('machine', broker)}`);
-  return [...comparable.values()].flatMap((brokers) =>
-    unevenFindings(
-      view,
-      brokers.map(({ brokerId }) => brokerId),
-    ),
-  );
+  const all = active.map(domainsOf);
+  const idsBySizes = new Map<string, number[]>();
+  for (const broker of active) {
+    const domains = domainsOf(broker);
+    const sizes = `${sharedDomainCount('rack', domains, all)} ${sharedDomainCount('machine', domains, all)}`;
+    idsBySizes.set(sizes, [...(idsBySizes.get(sizes) ?? []), broker.brokerId]);
+  }
+  return [...idsBySizes.values()].flatMap((ids) => unevenFindings(view, ids));
 }
 
 function unevenFindings(view: HealthView, ids: readonly number[]): Finding[] {
