@@ -7,6 +7,7 @@
  *
  * - This client has never received a response from it.
  * - The broker is running. Before and after each attempt, reachable brokers are asked for its settings, which only it can provide.
+ *   They must fit the address, because without a controller the metadata may still have that of an earlier process.
  * - All attempts failed for {@link WRONG_AFTER_MS}, each on a new connection.
  * - The connection was refused, or the name is unknown. Silence can also mean a temporary network partition, so it counts only for an
  *   address that is not in the bootstrap list.
@@ -23,6 +24,7 @@ import { Admin, DescribeConfigsRequestSchema, MetadataRequestSchema } from '../.
 import type { BrokerNode } from '../../gen/flotilla/v1/common_pb.ts';
 import type { ClientLogger } from '../telemetry/observer.ts';
 import { sleep, throwIfAborted } from '../wait.ts';
+import { mayAdvertise } from './advertised-hosts.ts';
 import type { Channels } from './channels.ts';
 import { failureOf, isFromPeer } from './connection-failure.ts';
 import { type MetadataCache, NO_TOPIC } from './metadata-cache.ts';
@@ -165,7 +167,7 @@ export class Reachability {
         signal,
       });
       if (response.brokerId !== brokerId) throw new FlotillaError('BROKER_NOT_AVAILABLE', `Broker ${brokerId} does not answer ${witness}.`);
-      return true;
+      return mayAdvertise(response.configs, address);
     });
     const runs = await Promise.any(responses).catch(() => false);
     throwIfAborted(signal);
