@@ -61,9 +61,8 @@ export const emptyImage: MetadataImage = {
 /** Applies the records of the entry at `index`. For an entry without metadata records, `records` is empty. */
 export function applyRecords(image: MetadataImage, index: number, records: readonly MetadataRecord[]): MetadataDelta {
   const draft = new ImageBuilder(image);
-  // The brokers of a rack are fenced together, and one pass over the partitions serves them all.
-  const fenced = records.flatMap((record) => (record.type === 'fenceBroker' ? record.brokerId : []));
-  if (fenced.length > 0 && fenced.length === records.length) draft.fence(fenced);
+  // Fences all brokers of an entry in one pass over the partitions, because a rack outage fences many at once.
+  if (records.length > 0 && records.every((record) => record.type === 'fenceBroker')) draft.fence(records.map(({ brokerId }) => brokerId));
   else for (const record of records) draft.apply(record);
   return draft.finish(index);
 }

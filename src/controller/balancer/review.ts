@@ -54,11 +54,7 @@ export function* reviewCluster(options: ReviewOptions): Sliced<Review> {
   const plan = yield* planNextMoves(survey.brokers, partitions, obstacles, { upTo: scope.upTo, ...limits, isEvening: options.isEvening });
 
   const blocked = obstacles.summarize();
-  const waitingFor =
-    (counts.unmeasured > 0 ? 'the sizes of the partitions' : undefined) ??
-    (obstacles.awaitsFreedSpace ? 'deleted replicas to free their space' : undefined) ??
-    scope.waitingFor ??
-    (counts.catchingUp > 0 && scope.upTo !== 'restore' ? 'replicas to catch up' : undefined);
+  const waitingFor = waitingReason(survey, obstacles, scope);
   const dataBrokers = [...survey.capacities].filter(([brokerId]) => image.brokers.get(brokerId)?.roles.broker);
   const report = {
     mode,
@@ -80,8 +76,9 @@ export function* reviewCluster(options: ReviewOptions): Sliced<Review> {
 }
 
 /**
- * Lost replicas are always restored. The other goals wait during a rolling restart, because a move then competes with the returning broker
- * for bandwidth. Evening out also waits for absent brokers and for an operator's own moves, because those change what is even.
+ * Chooses the goals of this review. Repairs never wait. The other goals wait during a rolling restart, because a move then competes with
+ * the returning broker for bandwidth.
+ * Evening out also waits for absent brokers and for an operator's own moves, because those change what is even.
  */
 function scopeOf({ image, mode, gone, areBrokersSettled, areRequestsSettled }: ReviewOptions, { counts }: Survey): Scope {
   const staying = [...image.brokers.values()].filter((broker) => !isRetiring(broker) && !gone.has(broker.brokerId));
@@ -96,6 +93,14 @@ function scopeOf({ image, mode, gone, areBrokersSettled, areRequestsSettled }: R
   if (drained !== undefined) return { upTo: 'protect', waitingFor: `broker ${drained.brokerId} to be undrained` };
   if (counts.requested > 0 || !areRequestsSettled) return { upTo: 'protect', waitingFor: 'the requested moves to end' };
   return { upTo: 'even' };
+}
+
+/** Returns what holds moves back for now, or undefined if nothing does. What delays a repair comes first. */
+function waitingReason({ counts }: Survey, obstacles: Obstacles, scope: Scope): string | undefined {
+  if (counts.unmeasured > 0) return 'the sizes of the partitions';
+  if (obstacles.awaitsFreedSpace) return 'deleted replicas to free their space';
+  if (scope.waitingFor !== undefined) return scope.waitingFor;
+  return counts.catchingUp > 0 && scope.upTo !== 'restore' ? 'replicas to catch up' : undefined;
 }
 
 function stateOf(moves: number, blocked: readonly BlockedMoves[], waitingFor: string | undefined): BalancerState {

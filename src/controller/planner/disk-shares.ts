@@ -26,7 +26,7 @@ export class DiskShares {
     return broker.bytes / this.shareOf(broker);
   }
 
-  /** Returns the bytes whose move from one broker to the other lowers the difference of their usage by `difference`. */
+  /** Returns how many bytes must move from `from` to `to`, so that the gap between their usages shrinks by `difference`. */
   bytesFor(from: BrokerState, to: BrokerState, difference: number): number {
     return difference / (1 / this.shareOf(from) + 1 / this.shareOf(to));
   }

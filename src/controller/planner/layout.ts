@@ -206,7 +206,7 @@ export class Layout {
     leader.leaderLoad += sign * loadOf(partition);
   }
 
-  /** The goals run in the order of their urgency, so a partition keeps its first reason. */
+  /** Returns the partition's planned change, and creates it if needed. It keeps its first reason, because urgent goals run first. */
   #changeOf(partition: PartitionState, reason: MoveReason | undefined): Change {
     const change = this.#changes.get(partition) ?? { reason, rebuilt: [] };
     change.reason ??= reason;

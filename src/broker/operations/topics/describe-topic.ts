@@ -120,7 +120,7 @@ async function describeLocal(
       let rule = retentionTopicBytes < 0 ? 'never' : broker.partialRetention(partition);
       for await (const segment of measuredSegments(await retainedLogOf(partition.replica.log, bytesBeforeTime))) {
         segments.push(...(await reportedSizesOf(segment, rule, retentionTopicBytes / topic.partitions.length)));
-        // Slices cost a read of all rows. A later segment gets its turn once it is the first.
+        // Reports only the first segment in slices, because slicing reads a segment's whole index.
         rule = 'never';
       }
     }
