@@ -37,6 +37,11 @@ export interface DownloadCacheOptions<T> {
   readonly maxBytes: () => number;
   /** How long a download may wait for room. */
   readonly timeoutMs: () => number;
+  /**
+   * The fraction of the budget that spent downloads keep when another download starts. The default is all of it. With less, a long scan
+   * reuses the same memory instead of filling the cache with what nobody reads again.
+   */
+  readonly spentShare?: number;
   readonly free?: (value: T) => void;
 }
 
@@ -92,6 +97,8 @@ export class DownloadCache<T extends object> {
   /** The finished downloads, least recently used first. */
   readonly #loaded = new Set<Download<T>>();
   #bytes = 0;
+  /** The part of {@link #bytes} in downloads whose need is `spent`. */
+  #spentBytes = 0;
   #running = 0;
   /** When the consumers with queued downloads were last told to ask again. */
   #remindedMs = 0;
@@ -228,6 +235,8 @@ export class DownloadCache<T extends object> {
   }
 
   #touch(download: Download<T>, need: DownloadNeed): void {
+    if (download.need === 'spent') this.#spentBytes -= download.source.bytes;
+    if (need === 'spent') this.#spentBytes += download.source.bytes;
     download.need = need;
     download.sinceMs = this.#options.environment.monotonicMs();
     this.#loaded.delete(download);
@@ -283,8 +292,19 @@ export class DownloadCache<T extends object> {
     return this.#bytes <= limit;
   }
 
+  /** Evicts the least recently used spent downloads until the others fit into their share of the budget. */
+  #trimSpent(): void {
+    const { maxBytes, spentShare = 1 } = this.#options;
+    const limit = spentShare * maxBytes();
+    for (const download of this.#loaded) {
+      if (this.#spentBytes <= limit) break;
+      if (isSpent(download)) this.#evict(download);
+    }
+  }
+
   async #run(download: Download<T>): Promise<void> {
     const { source } = download;
+    this.#trimSpent();
     this.#bytes += source.bytes;
     this.#charge(download);
     this.#running++;
@@ -316,6 +336,7 @@ export class DownloadCache<T extends object> {
     if (download.value === undefined) return;
     this.#loaded.delete(download);
     this.#bytes -= download.source.bytes;
+    if (download.need === 'spent') this.#spentBytes -= download.source.bytes;
     this.#options.free?.(download.value);
   }
 

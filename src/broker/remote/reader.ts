@@ -1,6 +1,5 @@
 /** Reads records from the bucket for all partitions of a broker, and reads ahead for sequential readers. */
 import { must } from '../../base/assert.ts';
-import { forgetOldest } from '../../base/cache.ts';
 import { countReferences, release, retain } from '../../base/counted-buffers.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
@@ -15,6 +14,7 @@ import type { Claim } from './cache-share.ts';
 import type { RemoteDamage } from './damage.ts';
 import { type Downloadable, DownloadCache } from './download-cache.ts';
 import { decodePage, type ManifestRow, objectKeyOf } from './manifest.ts';
+import { Scans } from './scans.ts';
 import { decodeSegmentIndex, type SegmentBlock, type SegmentIndex, sliceOfBlock } from './segment.ts';
 
 /** The size of the cache of manifest pages, and also of the cache of segment indexes. */
@@ -22,14 +22,10 @@ const INDEX_CACHE_BYTES = 4 << 20;
 /** A decoded page or index is estimated to take DECODED_FACTOR times its stored size in memory, plus DECODED_BYTES. */
 const DECODED_FACTOR = 6;
 const DECODED_BYTES = 1024;
-/** For a sequential reader, the read-ahead is this multiple of the bytes that it has read so far, so that a short scan wastes little. */
-const AHEAD_FACTOR = 8;
-const MAX_AHEAD_BYTES = 40 << 20;
 /** The read-ahead for all sequential readers together takes at most this fraction of the cache. */
 const AHEAD_SHARE = 0.75;
-/** A sequential reader that pauses for this long is treated as finished. */
-const SCAN_IDLE_MS = 3_000;
-const MAX_SCANS = 10_000;
+/** The rest of the cache may keep blocks that were read to their end, for another reader that follows closely. */
+const SPENT_SHARE = 1 - AHEAD_SHARE;
 /** How long a failed download is reported as a problem, unless a later download from that store succeeds. */
 const FAILURE_MS = 60_000;
 
@@ -73,10 +69,7 @@ export class RemoteReader {
   readonly #indexes: DownloadCache<SegmentIndex>;
   readonly #blocks: DownloadCache<Uint8Array>;
   readonly #rate: ByteRateLimiter;
-  /**
-   * The sequential readers, keyed by the folder and offset of their next read, with the bytes read so far. The least recent comes first.
-   */
-  readonly #scans = new Map<string, { readonly bytes: number; readonly atMs: number }>();
+  readonly #scans = new Scans();
   readonly #stop = new AbortController();
   #failure: { readonly origin: string; readonly message: string; readonly atMs: number } | undefined;
 
@@ -86,7 +79,7 @@ export class RemoteReader {
     this.#options = options;
     this.#pages = new DownloadCache({ ...shared, maxBytes: () => INDEX_CACHE_BYTES });
     this.#indexes = new DownloadCache({ ...shared, maxBytes: () => INDEX_CACHE_BYTES });
-    this.#blocks = new DownloadCache({ ...shared, maxBytes: () => config().cacheBytes, free: release });
+    this.#blocks = new DownloadCache({ ...shared, maxBytes: () => config().cacheBytes, spentShare: SPENT_SHARE, free: release });
     this.#rate = new ByteRateLimiter(() => config().downloadBytesPerSecond);
   }
 
@@ -202,20 +195,10 @@ export class RemoteReader {
   /** Records that a reader has finished the block, and returns how far to read ahead of it. */
   #trackScan(finished: LocatedBlock): number {
     const { row, block } = finished;
-    const atMs = this.#options.environment.monotonicMs();
+    const { environment, config } = this.#options;
     const from = row.folder.path + baseOffsetOf(finished);
     const to = row.folder.path + block.nextOffset;
-    const before = this.#scans.get(from)?.bytes ?? 0;
-    this.#scans.delete(from);
-    this.#scans.delete(to);
-    this.#scans.set(to, { bytes: before + block.length, atMs });
-    forgetOldest(this.#scans, MAX_SCANS);
-    for (const [key, scan] of this.#scans) {
-      if (atMs - scan.atMs < SCAN_IDLE_MS) break;
-      this.#scans.delete(key);
-    }
-    const share = (this.#options.config().cacheBytes * AHEAD_SHARE) / this.#scans.size;
-    return Math.min(block.length + AHEAD_FACTOR * before, MAX_AHEAD_BYTES, share);
+    return this.#scans.advance({ from, to, bytes: block.length }, environment.monotonicMs(), config().cacheBytes * AHEAD_SHARE);
   }
 
   /**
@@ -266,9 +249,11 @@ export class RemoteReader {
     const { buckets, environment, log } = this.#options;
     const { signal } = this.#stop;
     await awaitRate(this.#rate, environment, signal);
-    this.#rate.take(block.length, environment.monotonicMs());
+    const startMs = environment.monotonicMs();
+    this.#rate.take(block.length, startMs);
     try {
       const body = await buckets.at(row.folder.origin).read(objectKeyOf(row), block, signal);
+      this.#scans.noteDownload(environment.monotonicMs() - startMs);
       damage.intact(row, block);
       if (this.#failure?.origin === row.folder.origin) this.#failure = undefined;
       return body;

@@ -61,6 +61,19 @@ it('reads ahead only into the room of what is spent, and gives that room to a re
   expect(freed).toEqual(['b', 'c', 'a']);
 });
 
+it('keeps only the latest spent downloads if they have a share of the budget, and never counts the others against it', async () => {
+  const options = { environment, maxBytes: () => 100, timeoutMs: () => TIMEOUT_MS, spentShare: 0.2 };
+  cache = new DownloadCache({ ...options, free: ([id]) => freed.push(id) });
+  for (const id of 'abcdef') {
+    await cache.get(source(id));
+    cache.used(source(id), 'spent');
+    // Another reader is about to need the first one.
+    cache.prefetch(source('a'));
+  }
+  expect(freed).toEqual(['b', 'c']);
+  expect(cache.bytes).toBe(40);
+});
+
 it('takes a download that is larger than the budget', async () => {
   await cache.get(source('large', 100));
   expect(cache.get(source('large', 100))).toEqual(['large']);
