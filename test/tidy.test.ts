@@ -362,8 +362,9 @@ describe('the house is in order', () => {
     ).toEqual([]);
   });
 
-  test('no clock, timer or random number outside src/platform and the edges to the network', () => {
-    const pattern = /\b(?:Date\.now|new Date\(\)|Math\.random|setTimeout|setInterval|setImmediate|performance\.now|AbortSignal\.timeout)\b/;
+  test('no clock, timer, random number or AbortSignal.any (see base/linked-signals.ts) outside src/platform and the edges to the network', () => {
+    const pattern =
+      /\b(?:Date\.now|new Date\(\)|Math\.random|set(?:Timeout|Interval|Immediate)|performance\.now|AbortSignal\.(?:timeout|any))\b/;
     const wrong = sources
       .filter(
         (path) =>

@@ -3,6 +3,7 @@
 import { backoffMs } from '../base/backoff.ts';
 import type { Environment, Logger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
+import { withAnySignal } from '../base/linked-signals.ts';
 import { pause } from '../base/pause.ts';
 import type { Client, ConsumerRecord } from '../client/index.ts';
 import { committedFrom, type PartitionRead, readStable } from './committed-records.ts';
@@ -65,16 +66,12 @@ export class CompactedLog<Entry> {
 
   /** Applies new records until the signal fires. */
   async follow(signal: AbortSignal): Promise<void> {
-    const { client, environment, log } = this.#access;
+    const { environment } = this.#access;
     for (let failures = 0; !signal.aborted; failures++) {
-      const stop = AbortSignal.any([signal, this.#reads.signal]);
-      try {
-        await using consumer = client.consumer(committedFrom(this.#reading(stop)));
-        for await (const record of consumer) if (!stop.aborted) this.#apply(record);
-      } catch (error) {
-        if (!stop.aborted) log.warn('connect.topic-unreadable', { topic: this.#topic, error });
-      }
-      await pause(environment, backoffMs(failures, environment), stop);
+      await withAnySignal([signal, this.#reads.signal], async (stop) => {
+        await this.#consume(stop);
+        await pause(environment, backoffMs(failures, environment), stop);
+      });
     }
   }
 
@@ -93,6 +90,17 @@ export class CompactedLog<Entry> {
   /** Whether the record with this key completes a change. Subclasses with multi-record changes override it, to hide partial changes. */
   protected endsChange(_key: string): boolean {
     return true;
+  }
+
+  /** Applies new records until the signal fires or the consumer fails. It logs a failure, and never rejects. */
+  async #consume(signal: AbortSignal): Promise<void> {
+    const { client, log } = this.#access;
+    try {
+      await using consumer = client.consumer(committedFrom(this.#reading(signal)));
+      for await (const record of consumer) if (!signal.aborted) this.#apply(record);
+    } catch (error) {
+      if (!signal.aborted) log.warn('connect.topic-unreadable', { topic: this.#topic, error });
+    }
   }
 
   #reading(signal: AbortSignal): PartitionRead {

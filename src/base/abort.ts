@@ -45,6 +45,9 @@ interface Signal extends Abortable {
   readonly reason?: unknown;
 }
 
+/** The runtime's AbortSignal. This folder is also compiled without the types of any runtime, so it cannot name that type directly. */
+export type RuntimeSignal = typeof globalThis extends { AbortSignal: { prototype: infer Declared } } ? Declared : Signal;
+
 /** Returns the error for an aborted signal: its reason if that is a FlotillaError, such as CLOSED, and otherwise ABORTED. */
 export function abortError(signal: Signal): FlotillaError {
   if (signal.reason instanceof FlotillaError) return signal.reason;

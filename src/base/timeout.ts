@@ -1,12 +1,9 @@
 /** Limits the time of asynchronous work, on an injected clock. */
-import { type Abortable, abortError, onAbort } from './abort.ts';
+import { type Abortable, abortError, onAbort, type RuntimeSignal } from './abort.ts';
 import type { Scheduler } from './environment.ts';
 import { FlotillaError } from './errors.ts';
 
-/** The runtime's AbortSignal. This folder is also compiled without the types of any runtime, so it cannot name that type directly. */
-type Signal = typeof globalThis extends { AbortSignal: { prototype: infer RuntimeSignal } } ? RuntimeSignal : Abortable;
-
-declare const AbortController: new () => { readonly signal: Signal; abort(reason?: unknown): void };
+declare const AbortController: new () => { readonly signal: RuntimeSignal; abort(reason?: unknown): void };
 
 export interface TimeoutOptions {
   /** If true, the work's signal also fires when the work has ended, which releases whatever still listens to it. Default: false. */
@@ -27,7 +24,7 @@ export async function withTimeout<T>(
   ms: number,
   parent: Abortable | undefined,
   what: string | (() => Error),
-  work: Promise<T> | ((signal: Signal) => T | Promise<T>),
+  work: Promise<T> | ((signal: RuntimeSignal) => T | Promise<T>),
   options?: TimeoutOptions,
 ): Promise<T> {
   const controller = new AbortController();

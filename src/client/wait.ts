@@ -1,11 +1,12 @@
 /** Waiting on the injected clock. Every wait in the SDK has a deadline, takes an AbortSignal, and leaves no timer or listener behind. */
 
-import { abortError, onAbort } from '../base/abort.ts';
+import { abortError } from '../base/abort.ts';
 import { backoffMs } from '../base/backoff.ts';
 import type { Environment, Random } from '../base/environment.ts';
 import { pause } from '../base/pause.ts';
 
 export { abortable, abortError, onAbort, throwIfAborted } from '../base/abort.ts';
+export { linkSignals } from '../base/linked-signals.ts';
 
 /** A promise that exposes its `resolve` and `reject` functions. */
 export class Deferred<T> {
@@ -30,21 +31,4 @@ const FIRST_RETRY_MS = 20;
 /** Returns the delay before retry number `attempt`, counted from 1. It doubles up to a second, and half of it is random jitter. */
 export function retryDelayMs(attempt: number, random: Random): number {
   return backoffMs(attempt - 1, random, FIRST_RETRY_MS);
-}
-
-/** Returns a signal that fires when any of the given signals does. `release` detaches it. */
-export function linkSignals(...signals: (AbortSignal | undefined)[]): { signal: AbortSignal; release(): void } {
-  const controller = new AbortController();
-  const sources = signals.filter((signal): signal is AbortSignal => signal !== undefined);
-  const listeners = sources.map((source) => {
-    if (!source.aborted) return onAbort(source, () => controller.abort(source.reason));
-    controller.abort(source.reason);
-    return () => {};
-  });
-  return {
-    signal: controller.signal,
-    release() {
-      for (const remove of listeners) remove();
-    },
-  };
 }

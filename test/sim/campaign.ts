@@ -10,10 +10,7 @@ const WORKER = fileURLToPath(new URL('worker.ts', import.meta.url));
 const FLAGS = heapFlags(3000);
 /** A seed takes this much CPU time only if it is stuck in a loop. */
 const SEED_TIMEOUT_MS = 300_000;
-/**
- * A world ends with work in progress. Node never collects a signal of AbortSignal.any that still has a listener, and that can keep the
- * whole world in memory. So a process is replaced long before its heap is full.
- */
+/** A world ends with work in progress, which might keep it in memory. A process is therefore replaced long before its heap is full. */
 const SEEDS_PER_PROCESS = 100;
 
 export interface SeedsOptions {

@@ -7,6 +7,7 @@
 import type { CleanedTransactions, Cleaning, Compute } from '../../base/compute.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
+import { withAnySignal } from '../../base/linked-signals.ts';
 import { packAborted } from '../../record/aborted-ranges.ts';
 import { logTimeOf, readBatchHeader } from '../../record/batch.ts';
 import { mapBytesFor } from '../../record/offset-map.ts';
@@ -275,7 +276,7 @@ export class Cleaner {
       if (!partition.compaction.compacts) unwanted.abort();
       return left;
     };
-    const { before, after } = await log.clean(last.lastIndex, clean, AbortSignal.any([this.#task.signal, unwanted.signal]));
+    const { before, after } = await withAnySignal([this.#task.signal, unwanted.signal], (stop) => log.clean(last.lastIndex, clean, stop));
     this.#cleanedBytes += before;
     this.#freedBytes += before - after;
     const ms = Math.round(environment.monotonicMs() - sinceMs);

@@ -2,7 +2,9 @@
  * Transfers this broker's leaderships while the metadata marks it as draining or leaving, including any that it wins later. Its replicas
  * still vote, follow and serve committed records. It keeps a leadership until another broker can take it.
  */
+
 import type { BrokerId } from '../../base/ids.ts';
+import { withAnySignal } from '../../base/linked-signals.ts';
 import type { BrokerState, MetadataImage, MetadataView } from '../../metadata/image.ts';
 import { PeriodicTask } from '../time/periodic-task.ts';
 import { type LeaderTransferOptions, transferLeaderships } from './leader-transfer.ts';
@@ -62,7 +64,7 @@ export class Drain {
   async #round(): Promise<void> {
     if (this.#state === 'active') return;
     const { signal } = this.#undrained;
-    const left = await transferLeaderships(this.#options, ROUND_MS, { signal: AbortSignal.any([this.#task.signal, signal]) });
+    const left = await withAnySignal([this.#task.signal, signal], (stop) => transferLeaderships(this.#options, ROUND_MS, { signal: stop }));
     if (signal.aborted) return;
     if (left !== this.#left) this.#options.log.info('broker.drained', { brokerId: this.#options.brokerId, left });
     this.#left = left;

@@ -1,5 +1,6 @@
 /** The call that compares a source table with its copies. Kafka Connect has no such call. */
 import type { JsonObject } from '../../base/json/tree.ts';
+import { linkSignals } from '../../base/linked-signals.ts';
 import { pause } from '../../base/pause.ts';
 import type { VerifyLine, VerifyProgress } from '../../contracts/connect-verify.ts';
 import type { RunVerification } from '../cluster/verifications.ts';
@@ -28,7 +29,7 @@ export const verifyRoutes: Routes = {
 /** Yields the latest progress each second, which also keeps proxies from closing the connection, and then the result. */
 async function* linesOf({ environment }: RequestContext, run: RunVerification, parent: AbortSignal): AsyncGenerator<VerifyLine> {
   const ended = new AbortController();
-  const signal = AbortSignal.any([parent, ended.signal]);
+  const { signal, release } = linkSignals(parent, ended.signal);
   let progress: VerifyProgress | undefined;
   const result = run((each) => (progress = each), signal).finally(() => ended.abort());
   // The result is awaited below, unless the caller stops reading first.
@@ -38,6 +39,7 @@ async function* linesOf({ environment }: RequestContext, run: RunVerification, p
     yield { result: await result };
   } finally {
     ended.abort();
+    release();
   }
 }
 

@@ -1,6 +1,8 @@
 /** A connection to one broker of a source cluster. */
+
 import { abortable, abortError, throwIfAborted } from '../../base/abort.ts';
 import { type FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { withAnySignal } from '../../base/linked-signals.ts';
 import { pause } from '../../base/pause.ts';
 import { RELEASE } from '../../base/release.ts';
 import { MIGRATION_LEVEL } from '../../metadata/feature-levels.ts';
@@ -109,7 +111,7 @@ export class Connection {
     if (version === undefined) throw this.error(`does not offer ${api.name} in a version that this broker knows.`);
     const { environment, requestTimeoutMs } = this.#options;
     const waitMs = this.#exchanges.throttledUntilMs - environment.monotonicMs();
-    if (waitMs > 0) await pause(environment, waitMs, AbortSignal.any([signal, this.#ended.signal]), abortError);
+    if (waitMs > 0) await withAnySignal([signal, this.#ended.signal], (stop) => pause(environment, waitMs, stop, abortError));
     if (environment.monotonicMs() >= this.#renewAtMs) this.#renew();
     while (this.#renewal !== undefined) await abortable(this.#renewal, signal);
     throwIfAborted(signal);

@@ -1,6 +1,8 @@
 /** A compacted log whose topic is created only by the first statement that needs it. Until then it is empty. */
+
 import { type Access, CompactedLog } from '../../admin/compacted-log.ts';
 import { unless } from '../../admin/streams.ts';
+import { withAnySignal } from '../../base/linked-signals.ts';
 import { pause } from '../../base/pause.ts';
 import type { TopicInfo } from '../../client/index.ts';
 
@@ -66,10 +68,9 @@ export class LazyLog<Entry> extends CompactedLog<Entry> {
   override async follow(signal: AbortSignal): Promise<void> {
     const { environment, log } = this.#access;
     while (!signal.aborted) {
-      const phase = AbortSignal.any([signal, this.#phase.signal]);
-      if (this.exists) await super.follow(phase);
-      else await pause(environment, POLL_MS, phase);
-      if (phase.aborted) continue;
+      const phase = this.#phase.signal;
+      await withAnySignal([signal, phase], (stop) => (this.exists ? super.follow(stop) : pause(environment, POLL_MS, stop)));
+      if (signal.aborted || phase.aborted) continue;
       await this.describe(signal).catch((error) => {
         if (!signal.aborted) log.warn('connect.topic-unreadable', { topic: this.#topic, error });
       });

@@ -1,5 +1,7 @@
 /** Tells a worker whether it must load the SQL engine. This file imports no part of the language, so the check is cheap. */
+
 import type { Access } from '../../admin/compacted-log.ts';
+import { withAnySignal } from '../../base/linked-signals.ts';
 import { pause } from '../../base/pause.ts';
 import { applicationIn, CATALOG_TOPIC } from '../../contracts/sql-state.ts';
 import { LazyLog, POLL_MS } from './lazy-log.ts';
@@ -17,8 +19,7 @@ export async function untilQueries(access: Access, signal: AbortSignal): Promise
   const found = new AbortController();
   catalog.watch(() => listsQuery(catalog) && found.abort());
   if (listsQuery(catalog)) return true;
-  const stop = AbortSignal.any([signal, found.signal]);
-  await Promise.all([catalog.follow(stop), watchReplacement(access, catalog, stop)]);
+  await withAnySignal([signal, found.signal], (stop) => Promise.all([catalog.follow(stop), watchReplacement(access, catalog, stop)]));
   return found.signal.aborted;
 }
 

@@ -2,8 +2,10 @@
  * The file side of compacting one log. It rewrites closed segments with the batches that the caller keeps, and swaps the new segments in.
  * Docs: adr/0007-compaction.md.
  */
+
 import { assert, must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { withAnySignal } from '../../base/linked-signals.ts';
 import { CleanedSegment } from '../segment/cleaned.ts';
 import type { SegmentList } from '../segment/list.ts';
 import type { IndexRow } from '../segment/rows.ts';
@@ -82,7 +84,7 @@ export class LogCleaner {
    */
   async run(segments: readonly Segment[], maxBytes: number, clean: CleanBatches, given: AbortSignal): Promise<CleanedSizes> {
     assert(this.#running === undefined, 'only one cleaning of a log may run at a time', this.#options.context.directory);
-    const running = this.#run(segments, maxBytes, clean, AbortSignal.any([given, this.#closed.signal]));
+    const running = withAnySignal([given, this.#closed.signal], (signal) => this.#run(segments, maxBytes, clean, signal));
     this.#running = running.catch(() => {});
     try {
       return await running;

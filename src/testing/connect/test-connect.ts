@@ -1,5 +1,6 @@
 import { type Environment, type Logger, silentLogger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { linkSignals } from '../../base/linked-signals.ts';
 import { Client } from '../../client/client.ts';
 import type { Call, Connectors } from '../../connect/cluster/connectors.ts';
 import type { OffsetChange } from '../../connect/cluster/offset-changes.ts';
@@ -131,7 +132,7 @@ export class TestConnect implements AsyncDisposable {
     const { runtime, killed } = this.#worker(worker);
     const call = {
       caller: { principal: 'User:ANONYMOUS', host: '127.0.0.1' },
-      signal: AbortSignal.any([killed.signal, this.#closing.signal]),
+      signal: linkSignals(killed.signal, this.#closing.signal).signal,
     };
     return this.cluster.clock.waitedFor(work(runtime.connectors, call));
   }

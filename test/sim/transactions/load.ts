@@ -1,4 +1,5 @@
 /** The transactional load, on its own topics: producers, `client.process`, readers, and the checks of each phase. */
+import { withAnySignal } from '../../../src/base/linked-signals.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { sleep } from '../../../src/client/wait.ts';
 import type { ClusterClient } from '../../kafka/cluster-client.ts';
@@ -206,7 +207,7 @@ export class TransactionLoad {
     while (!signal.aborted) {
       const turn = new AbortController();
       const timer = environment.after(random.between(0, 20_000), () => turn.abort());
-      await readWithSdk(this.scene, client, AbortSignal.any([signal, turn.signal]));
+      await withAnySignal([signal, turn.signal], (stop) => readWithSdk(this.scene, client, stop));
       timer.cancel();
     }
   }

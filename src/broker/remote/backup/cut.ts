@@ -3,6 +3,7 @@
 import { throwIfAborted } from '../../../base/abort.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../../base/ids.ts';
+import { withAnySignal } from '../../../base/linked-signals.ts';
 import { BackupPeers, type CapturedPartition, type ReleaseCutResponse } from '../../../gen/flotilla/v1/backup_pb.ts';
 import { type MetadataImage, namedReplicas, type PartitionImage } from '../../../metadata/image.ts';
 import { isConfirmed } from '../../partition/leader-confirmation.ts';
@@ -255,7 +256,7 @@ export class Cut {
     const unsubscribe = metadata.subscribe(({ image }) => {
       if (image.brokers.get(broker)?.fenced !== false) gone.abort(new FlotillaError('BROKER_NOT_AVAILABLE', 'It is down.'));
     });
-    return work(AbortSignal.any([signal, gone.signal])).finally(unsubscribe);
+    return withAnySignal([signal, gone.signal], work).finally(unsubscribe);
   }
 
   #limits(timeoutMs: number) {
