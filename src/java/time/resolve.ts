@@ -94,7 +94,8 @@ function dayOf(values: FieldValues): number | undefined {
     return inWeek(firstDay(year, month), remove(values, fields.WEEK_OF_MONTH) as number);
   }
   if (year !== undefined || weekYear === undefined || !values.has(fields.WEEK_OF_YEAR)) return undefined;
-  return Math.min(inWeek(firstDay(weekYear), remove(values, fields.WEEK_OF_YEAR) as number), inWeek(firstDay(weekYear + 1), 0));
+  // Week 53 of a year with 52 weeks falls into the next year, so the check of the remaining fields refuses it.
+  return inWeek(firstDay(weekYear), values.get(fields.WEEK_OF_YEAR) as number);
 }
 
 /**
