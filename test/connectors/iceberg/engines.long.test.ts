@@ -137,8 +137,8 @@ describe('all three readers find', () => {
     await scene.write(records);
     await scene.write(records.slice(1, 4));
     await expectRows(scene, rows);
-    // DuckDB 1.5 gets these two wrong below 0, also in tables that Spark has written.
-    const misleadsDuckdb = (name: string) => new RegExp(`month\\(${name}\\)|truncate\\(${name}, 50`).test(partitions);
+    // DuckDB 2.0 fails on truncated decimals below 0. Version 1.5 did so also in tables that Spark had written.
+    const misleadsDuckdb = (name: string) => partitions.includes(`truncate(${name}, 50`);
     for (const name of names) await expectFilters(scene, rows, name, misleadsDuckdb(name) ? [lake().pyiceberg, lake().spark] : undefined);
   });
 
