@@ -22,6 +22,7 @@ const OWN_TOPIC_KEYS = [
   'retention.keep.unfinished',
   'flotilla.job.id.*',
   'flotilla.leader.racks',
+  'flotilla.backup.enable',
 ];
 const NEWER_TOPIC_KEYS = ['errors.deadletterqueue.group.enable', 'remote.copy.lag.*', 'max.decompressed.message.bytes'];
 const KAFKA_FEATURES = ['metadata', 'kraft', 'eligible.leader.replicas'];
