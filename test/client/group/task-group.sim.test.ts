@@ -130,7 +130,9 @@ describe('a fault', () => {
     const join = () => world.join(`w${++joined}`, { stopMs: () => below(3) * below(1_500) });
     for (let count = 0; count < 3; count++) await join();
     world.setTasks(tasksOf(12));
-    for (let step = 0; step < 30; step++) {
+    // The first 30 steps of some seeds move no task, and so would prove nothing.
+    const hasMovedTasks = () => world.starts.length > 12;
+    for (let step = 0; step < 30 || (step < 200 && !hasMovedTasks()); step++) {
       const worker = [...world.workers.values()][below(world.workers.size)] as Worker;
       const broker = 1 + below(3);
       const actions = [
@@ -157,7 +159,7 @@ describe('a fault', () => {
     await cluster.clock.advance(20_000);
     world.expectShared();
     expect(world.overlaps).toEqual([]);
-    expect(world.starts.length).toBeGreaterThan(12);
+    expect(hasMovedTasks()).toBe(true);
   });
 });
 
