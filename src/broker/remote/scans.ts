@@ -12,7 +12,7 @@ const RECENT_DOWNLOADS = 2;
 const RISE_WEIGHT = 1 / 16;
 /** A scan that pauses for this long is treated as finished. */
 export const SCAN_IDLE_MS = 3_000;
-const MAX_SCANS = 10_000;
+export const MAX_SCANS = 10_000;
 
 /** A block that a reader has finished. `from` and `to` identify the log and the offset at the block's start and after its end. */
 export interface FinishedBlock {

@@ -64,13 +64,16 @@ it('reads ahead only into the room of what is spent, and gives that room to a re
 it('keeps only the latest spent downloads if they have a share of the budget, and never counts the others against it', async () => {
   const options = { environment, maxBytes: () => 100, timeoutMs: () => TIMEOUT_MS, spentShare: 0.2 };
   cache = new DownloadCache({ ...options, free: ([id]) => freed.push(id) });
+  cache.prefetch(source('unused'));
+  await settled();
+  environment.advance(IDLE_MS);
   for (const id of 'abcdef') {
     await cache.get(source(id));
     cache.used(source(id), 'spent');
     // Another reader is about to need the first one.
     cache.prefetch(source('a'));
   }
-  expect(freed).toEqual(['b', 'c']);
+  expect(freed).toEqual(['unused', 'b', 'c']);
   expect(cache.bytes).toBe(40);
 });
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MAX_AHEAD_BYTES, SCAN_IDLE_MS, Scans } from '../../../src/broker/remote/scans.ts';
+import { MAX_AHEAD_BYTES, MAX_SCANS, SCAN_IDLE_MS, Scans } from '../../../src/broker/remote/scans.ts';
 
 const BLOCK = 1 << 20;
 const NO_LIMIT = Number.POSITIVE_INFINITY;
@@ -56,6 +56,22 @@ it('does not take downloads that wait behind each other for a slow store', () =>
     aheadBytes = Math.max(aheadBytes, scans.advance(blockOf('a', number), 25 * number, NO_LIMIT));
   }
   expect(aheadBytes).toBeLessThan(3 * BLOCK);
+});
+
+it('reads further ahead once the store has become slow', () => {
+  const scans = new Scans();
+  scans.noteDownload(2);
+  const aheadBlocks = Array.from({ length: 50 }, (_, number) => {
+    scans.noteDownload(50);
+    return Math.floor(scans.advance(blockOf('a', number), 25 * number, NO_LIMIT) / BLOCK);
+  });
+  expect([aheadBlocks[1], aheadBlocks[49]]).toEqual([3, 28]);
+});
+
+it('remembers a limited number of scans', () => {
+  const scans = new Scans();
+  const shares = Array.from({ length: 2 * MAX_SCANS }, (_, log) => scans.advance(blockOf(`${log}/`, 0), 0, MAX_SCANS));
+  expect(shares.at(-1)).toBe(1);
 });
 
 it('reads one block ahead of a reader that has jumped', () => {

@@ -6,8 +6,8 @@ import { OneCore, sent } from './one-core.ts';
 const LATE = { isNumbered: true, isMoving: true, nextTurn: 1, answeredTurn: 0, gapTurn: 0 };
 const ELECTION_TICKS = 10;
 
-function preCandidate(voters = 3): OneCore {
-  const one = new OneCore({ voters, laneTo: () => LATE });
+function preCandidate(voters = 3, lane = LATE): OneCore {
+  const one = new OneCore({ voters, laneTo: () => lane });
   one.core.campaign();
   one.settle();
   return one;
@@ -21,6 +21,13 @@ test('a campaign waits while less than a majority has answered', () => {
   const one = preCandidate(5);
   one.hear({ type: 'voteResponse', from: 2, pre: true });
   expect(campaignsAgain(one)).toBe(false);
+});
+
+test.each([
+  ['have stopped answering', { ...LATE, isMoving: false }],
+  ['have already answered the batch with its requests', { ...LATE, answeredTurn: 1 }],
+])('a campaign does not wait for brokers that %s', (_, lane) => {
+  expect(campaignsAgain(preCandidate(3, lane))).toBe(true);
 });
 
 test('a split vote is repeated without waiting for the late third voter', () => {
