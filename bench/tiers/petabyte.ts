@@ -1,6 +1,6 @@
 /**
  * What the manifests of a petabyte cost a real broker. It is restored from a backup whose manifests name that many objects. The objects do
- * not exist, so audits are off.
+ * not exist, so the restore must accept an incomplete backup, and audits are off.
  */
 import type { ClusterId } from '../../src/base/ids.ts';
 import { encodeHistory, encodeRoot, type PartitionEntry } from '../../src/broker/remote/backup/format.ts';
@@ -33,7 +33,7 @@ export async function notePetabyte(figures: Figures, scale: Scale): Promise<void
   await addHistory(url, empty.clusterId as ClusterId, empty.id);
   await using cluster = await TieredCluster.start(url, 1, SETTINGS);
   const { admin } = cluster.client;
-  figures.note('petabyte: restore, s', await timed(() => admin.restoreCluster({ from: url })));
+  figures.note('petabyte: restore, s', await timed(() => admin.restoreCluster({ from: url }, { allowIncomplete: true })));
   await noteStart(figures, 'with it', cluster, scale);
   const { partitions } = await admin.describeTopic(TOPIC, SLOW_CALL);
   figures.note('petabyte: TB that the broker reports', sum(partitions.map(({ tiers }) => tiers?.remoteBytes ?? 0)) / 1e12);
