@@ -8,7 +8,7 @@ async function closeAfterCrash(): Promise<WeakRef<object>> {
   return new WeakRef(connect.cluster.world.time);
 }
 
-it('a closed test cluster leaves memory, although a killed worker never ended its waits', async () => {
+it('a closed test cluster is garbage collected, although a killed worker never ended its waits', async () => {
   const time = await closeAfterCrash();
   // A WeakRef keeps its target until the current turn has ended.
   await setImmediate();

@@ -1,14 +1,17 @@
 /** Tracks the sequential readers of the bucket, and decides how far to read ahead of each. */
 import { forgetOldest } from '../../base/cache.ts';
 
-/** The read-ahead is this multiple of what a scan has read, so that a short scan wastes little and a fast one speeds up quickly. */
+/**
+ * The read-ahead is this multiple of the bytes that a scan has read recently. It is also limited to this multiple of all that the scan has
+ * read, so that a short scan downloads little that it will not use.
+ */
 const AHEAD_FACTOR = 8;
 /** An established scan gets at least this much read-ahead beyond its next block, however slow the scan or fast the store is. */
 const MIN_AHEAD_BYTES = 1 << 20;
 export const MAX_AHEAD_BYTES = 40 << 20;
-/** The bytes that a scan has read count as recent for about this many download times. */
+/** The time constant of a scan's `recentBytes`, as a multiple of the estimated duration of a download. */
 const RECENT_DOWNLOADS = 2;
-/** How far one slower download moves the estimate of the download time towards its own duration. */
+/** If a download takes longer than estimated, the estimate rises by this fraction of the difference. */
 const RISE_WEIGHT = 1 / 16;
 /** A scan that pauses for this long is treated as finished. */
 export const SCAN_IDLE_MS = 3_000;
@@ -23,7 +26,7 @@ export interface FinishedBlock {
 
 interface Scan {
   readonly totalBytes: number;
-  /** Like `totalBytes`, but each block's share decays with its age. This is about what the scan reads while two downloads run in turn. */
+  /** The bytes read, as an exponentially decaying sum. At a steady rate, it is about what the scan reads in the time of two downloads. */
   readonly recentBytes: number;
   /** When the scan last finished a block, in monotonic milliseconds. */
   readonly atMs: number;
@@ -41,7 +44,7 @@ export class Scans {
 
   /**
    * Records how long the store took to deliver a block. The estimate falls at once and rises slowly, because most downloads also wait
-   * behind the read-ahead's other downloads. An average would let a long read-ahead justify itself.
+   * behind the read-ahead's other downloads. With an average, a longer read-ahead would raise the estimate, and so grow further.
    */
   noteDownload(durationMs: number): void {
     const estimateMs = this.#downloadMs ?? durationMs;
