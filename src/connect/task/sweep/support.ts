@@ -1,5 +1,6 @@
 /** The worker's part of a source's resyncs (`SourceContext.resyncs`). */
-import { abortError, onAbort, throwIfAborted } from '../../../base/abort.ts';
+import { abortError, throwIfAborted } from '../../../base/abort.ts';
+import { withAnySignal } from '../../../base/linked-signals.ts';
 import { pause } from '../../../base/pause.ts';
 import type { ResyncSupport, SweepRequest } from '../../api/resync.ts';
 import type { Attempt } from '../attempt.ts';
@@ -39,15 +40,11 @@ export function createResyncSupport(attempt: Attempt, routes: Routes, writer: Sw
       routes.requireRouted(sourceTopics, topic);
       routes.requireComplete([...sourceTopics, topic]);
       await requireRights(topic);
-      const over = new AbortController();
-      const releases = [attempt.signal, request.signal].map((signal) => onAbort(signal, () => over.abort()));
-      try {
-        throwIfAborted(attempt.signal);
-        throwIfAborted(request.signal);
-        return await sweepTopic({ ...attempt, signal: over.signal }, { ...request, signal: over.signal }, await openPipeline(), writer);
-      } finally {
-        for (const release of releases) release();
-      }
+      return withAnySignal([attempt.signal, request.signal], async (signal) => {
+        throwIfAborted(signal);
+        const pipeline = await openPipeline();
+        return sweepTopic({ ...attempt, signal }, { ...request, signal }, pipeline, writer);
+      });
     },
     report(resync) {
       progress.resync = resync && { ...resync, table: redact(resync.table) };
