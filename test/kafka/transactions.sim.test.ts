@@ -1,6 +1,7 @@
 /** Tests Kafka's transaction APIs, as clients of each generation use them. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ErrorCode, ErrorCodes, FlotillaError } from '../../src/base/errors.ts';
+import { pause } from '../../src/base/pause.ts';
 import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { describeTransactions } from '../../src/kafka/api/describe-transactions.ts';
@@ -11,6 +12,7 @@ import { updateFeatures } from '../../src/kafka/api/update-features.ts';
 import { writeTxnMarkers } from '../../src/kafka/api/write-txn-markers.ts';
 import { kafkaError } from '../../src/kafka/errors.ts';
 import { coordinatorCode, offsetsCode, produceCode } from '../../src/kafka/transactions/errors.ts';
+import { BROKER } from '../../src/security/principal.ts';
 import { SimWorld } from '../broker/sim-world.ts';
 import { KafkaCaller } from './caller.ts';
 import { TopicCaller } from './data.ts';
@@ -180,6 +182,31 @@ describe('an administrator', () => {
     expect([await write(true), await write(false)]).toEqual([code('INVALID_REQUEST'), 0]);
     expect(await committed(caller)).toEqual({ lastStableOffset: 2, abortedFrom: [0] });
     expect(await caller.end(5, true)).toBe(OLD_EPOCH);
+  });
+
+  test('answers an abort at a partition only when readers can see it, also if the request is repeated meanwhile', async () => {
+    const caller = { principal: BROKER, host: '', clientId: '', listener: '' };
+    const call = { caller, signal: undefined, timeoutMs: 5_000, forwarded: false };
+    const stableOffsets = [];
+    for (let delayMs = 0; delayMs < 40; delayMs += 4) {
+      const name = `visible-${delayMs}`;
+      const writer = await open(name);
+      await writer.produce(12);
+      const { broker, transactions } = (await world.cluster.machine(1).operations) as BrokerOperations;
+      const partition = broker.partitions.find(broker.partitions.topicIdOf(name), 0);
+      // The marker arrives late, as it would from a coordinator on another broker.
+      const writeMarker = partition.writeMarker.bind(partition);
+      partition.writeMarker = (...request) => pause(broker.environment, 10, undefined).then(() => writeMarker(...request));
+      const { producerId, producerEpoch: epoch } = writer.producer;
+      const abort = async () => {
+        await transactions.abortByPartition({ topic: name, partition: 0, producerId, epoch }, call);
+        return partition.lastStableOffset;
+      };
+      const first = abort();
+      await world.cluster.time.run(delayMs);
+      stableOffsets.push(...(await world.settle(Promise.all([first, abort()]))));
+    }
+    expect(stableOffsets).toEqual(Array(20).fill(2));
   });
 });
 

@@ -427,6 +427,11 @@ export class Partition implements Participant {
     return true;
   }
 
+  async untilCommitted(deadlineMs: number): Promise<void> {
+    this.#checkLeader(0);
+    await this.#untilAllCommitted(deadlineMs);
+  }
+
   async #untilAllCommitted(deadlineMs: number): Promise<void> {
     const { leaderEpoch } = this;
     await this.state.untilApplied(this.replica.lastIndex, deadlineMs);

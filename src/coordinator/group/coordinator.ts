@@ -384,6 +384,10 @@ export class GroupCoordinator implements Participant {
     });
   }
 
+  untilCommitted(): Promise<void> {
+    return this.confirmed();
+  }
+
   /**
    * Resolves with the first committed image, from the current one on, that `isAwaited` accepts. Resolves with undefined on timeout, or if
    * this broker stops coordinating.

@@ -47,4 +47,6 @@ export interface Participant {
    * and leaves the serials of later transactions valid. Resolves with whether it wrote a marker.
    */
   abortOrphan(transaction: OpenTransaction, deadlineMs: number): Promise<boolean>;
+  /** Resolves once everything in the log so far has committed. A transaction that is not open any more has then ended for readers too. */
+  untilCommitted(deadlineMs: number): Promise<void>;
 }

@@ -2,9 +2,11 @@
  * Aborts orphans: transactions that are open in a log but that no coordinator knows. They arise only when a recovery without a majority
  * loses the end of a log. Nothing else would end them, so the leader of that log asks all coordinators and aborts them itself.
  */
+import { abortError } from '../../../base/abort.ts';
 import type { Environment, Logger } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../../base/internal-topics.ts';
+import { pause } from '../../../base/pause.ts';
 import { numberOf, type PartitionKey, topicOf } from '../../../coordinator/group/state/partition-key.ts';
 import type { OpenTransaction, Participant } from '../../../coordinator/transaction/participant.ts';
 import type { MetadataView } from '../../../metadata/image.ts';
@@ -15,6 +17,8 @@ import type { TransactionRouter } from './router.ts';
 /** The interval between checks, and the age at which an open transaction is first checked. */
 export const ORPHAN_CHECK_MS = 3_000;
 const MAX_WRITERS_PER_REQUEST = 1_000;
+/** How often an operator's abort checks whether the coordinator's marker has arrived. */
+const MARKER_POLL_MS = 10;
 
 /** What is needed to find and abort orphans: transactions that are open in a log but that no coordinator knows. */
 export interface OrphansOptions {
@@ -68,21 +72,34 @@ export class Orphans {
 
   /**
    * Aborts a producer's open transaction in a partition, at an operator's request. If a coordinator knows the transaction, it is aborted in
-   * all of its partitions.
-   * @throws NOT_LEADER_OR_FOLLOWER, NOT_COORDINATOR, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, COORDINATOR_NOT_AVAILABLE.
+   * all of its partitions. Resolves once the marker has committed in this partition, as in Kafka, so that readers are no longer blocked.
+   * @throws NOT_LEADER_OR_FOLLOWER, NOT_COORDINATOR, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, COORDINATOR_NOT_AVAILABLE,
+   * REQUEST_TIMED_OUT, and the signal's error.
    */
   async abortAt(partition: PartitionKey, producerId: number, epoch: number, signal: AbortSignal): Promise<void> {
-    const { local, router } = this.#options;
+    const { environment, local } = this.#options;
     const participant = local.participant(partition);
     const transaction = participant.openTransactions().find((open) => open.producerId === producerId);
-    if (transaction === undefined) return;
+    if (transaction !== undefined) await this.#abortOpen({ partition, participant, transaction }, epoch, signal);
+    // A transaction is no longer listed once its marker is appended, which may have been for an earlier request.
+    await participant.untilCommitted(environment.monotonicMs() + PEER_CALL_MS);
+  }
+
+  /** Aborts an open transaction, through its coordinator if it has one, and resolves once its marker is in the participant's log. */
+  async #abortOpen(suspect: SuspectedOrphan, epoch: number, signal: AbortSignal): Promise<void> {
+    const { environment, router } = this.#options;
+    const { partition, participant, transaction } = suspect;
+    const { producerId, firstOffset } = transaction;
     if (transaction.epoch !== epoch)
       throw new FlotillaError(
         'INVALID_PRODUCER_EPOCH',
         `The transaction of producer ${producerId} has epoch ${transaction.epoch}, not ${epoch}.`,
       );
     const [holder] = await router.findHolders([{ producerId, partition }], signal);
-    await (holder === undefined ? this.#abort({ partition, participant, transaction }) : router.abort(holder, epoch, signal));
+    if (holder === undefined) return this.#abort(suspect);
+    await router.abort(holder, epoch, signal);
+    const isOpen = () => participant.openTransactions().some((open) => open.producerId === producerId && open.firstOffset === firstOffset);
+    while (isOpen()) await pause(environment, MARKER_POLL_MS, signal, abortError);
   }
 
   async #check(): Promise<void> {
