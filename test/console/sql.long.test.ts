@@ -161,7 +161,8 @@ test('it keeps a bounded number of rows, and draws lines over time', async () =>
   await dev.ksql(`CREATE STREAM readings (room STRING, n INT, celsius DOUBLE) ${json('readings')};`);
   const producer = dev.client.producer();
   const reading = (n: number) => ({ room: ['attic', 'cellar', 'porch'][n % 3], n, celsius: 8 * (n % 3) + 10 * Math.sin(n / 900) });
-  const start = Date.now() - 4 * 3_600_000;
+  // The readings begin on the hour, so that they fill exactly 40 windows for each room.
+  const start = (Math.floor(Date.now() / 3_600_000) - 4) * 3_600_000;
   await Promise.all(
     Array.from({ length: 12_000 }, (_, n) =>
       producer.send('readings', { value: JSON.stringify(reading(n)), timestamp: start + n * 1_000 }),
@@ -184,7 +185,7 @@ test('it keeps a bounded number of rows, and draws lines over time', async () =>
     'SELECT room, WINDOWSTART, AVG(celsius) AS mean\nFROM readings WINDOW TUMBLING (SIZE 5 MINUTES)\nGROUP BY room EMIT CHANGES;',
     'running',
   );
-  await user.sees(/^12[03] rows from/);
+  await user.sees(/^120 rows from/);
   await user.choose('Show as', 'Chart');
   await expect.poll(() => user.field('MEAN over time').locator('path.line').count()).toBe(3);
   await tab.check('sql-lines-dark');
