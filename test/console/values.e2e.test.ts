@@ -139,11 +139,11 @@ test('Produce starts from an example that can be sent, and never overwrites type
   const typed = (label = 'Value') => person.field(label).inputValue();
   await tab.open('#/topics/examples?tab=records');
   await person.press('Produce');
-  await expect.poll(typed).toContain('"note"');
+  await expect.poll(() => typed()).toContain('"note"');
   await expect.poll(() => typed('Key')).toContain('"id"');
   await tab.check('values-produce');
   await person.field('Schema version of the value').selectOption('1');
-  await expect.poll(typed).not.toContain('"note"');
+  await expect.poll(() => typed()).not.toContain('"note"');
   const example = JSON.stringify(JSON.parse(await typed()));
   await inShell(await person.command());
   await person.confirm('Send');
