@@ -35,6 +35,25 @@ test('a row with thousands of copies is written and deleted completely', async (
   expect(shop.compacted('V')).toEqual([]);
 });
 
+test.each([
+  'SELECT id, total FROM orders UNION SELECT 0, 0 FROM customers',
+  'SELECT id, total FROM orders UNION ALL SELECT 0, 0 FROM customers',
+  'SELECT id, total, count(*) FROM orders GROUP BY 1, 2',
+])("an update of a row's key deletes the old key first: %s", async (select) => {
+  const shop = await Shop.open(`CREATE MATERIALIZED VIEW v WITH (PARTITIONS = 1) AS ${select};`);
+  const before = shop.records('V').length;
+  await shop.apply("INSERT INTO orders (id, customer, total) VALUES (1, 'ada', 11);");
+  expect(shop.records('V').slice(before)).toEqual([expect.stringMatching(/ null$/), expect.stringContaining('"TOTAL":11')]);
+});
+
+test('a replacement with another key deletes all old keys before it writes a row', async () => {
+  const shop = await Shop.open('CREATE MATERIALIZED VIEW v WITH (PARTITIONS = 1) AS SELECT customer, total FROM orders GROUP BY 1, 2;');
+  const before = shop.records('V').length;
+  await shop.apply(`CREATE OR REPLACE MATERIALIZED VIEW v WITH (PARTITIONS = 1) AS ${BY_CUSTOMER};`);
+  const areTombstones = shop.records('V').map((record) => record.endsWith(' null'));
+  expect(areTombstones.slice(before)).toEqual([true, true, true, true, false, false, false]);
+});
+
 test('a change that leaves a row as it is writes nothing', async () => {
   const shop = await Shop.open(create('SELECT customer, max(total) FROM orders GROUP BY 1'));
   const before = shop.records('V');

@@ -3,6 +3,9 @@
  *
  * A view that is built to replace another must not write yet. It queues the ids of its rows and the topic's strays instead, and works
  * through that queue after the switch. The section `t` has the rows, `x` the queued strays, and the queue `backlog` names both.
+ *
+ * Tombstones are written before rows. An update may change a row's key, and a reader that identifies rows by fewer columns would otherwise
+ * delete the row that it has just updated.
  */
 import { partitionForKey, type RecordHeader } from '../../../client/index.ts';
 import { ROWS } from '../../../streams/operators/table.ts';
@@ -33,7 +36,7 @@ export interface ViewTopic {
 
 /** The index of the parent that passes on strays. The other parent passes on the changes of the view's rows. */
 export const STRAYS_INPUT = 1;
-/** The times under which the backlog queues its two kinds of entries. Strays come first, because correcting one publishes its row too. */
+/** The times under which the backlog queues its two kinds of entries. Strays come first, because they may be old keys. */
 const STRAY = 0;
 const ROW = 1;
 /** The most copies of one row that are written at a time. */
@@ -94,16 +97,15 @@ export class Result implements ViewOperator<readonly KeyedChange[]> {
   }
 
   flush(): void {
+    if (this.#changed.size === 0) return;
     const { isUnique } = this.#topic.keys;
-    const isLive = this.#changed.size > 0 && this.#topic.isLive();
-    const { nowMs } = this.#context;
-    for (const [id, { rows, oldText, oldCopies, row }] of this.#changed) {
-      const hasChanged = rows.versions.at(-1)?.text !== oldText || copiesOf(rows, isUnique) !== oldCopies;
-      if (hasChanged) rows.timestamp = nowMs;
-      if (hasChanged && isLive) this.#publish(id, rows, row ?? decodeRow(rows, oldText));
-      else if (hasChanged) this.#queueChange(id, rows, oldText);
-      this.#removeIfGone(id, rows);
+    const mayPublish = this.#topic.isLive() && this.#backlog.earliest > STRAY;
+    for (const [id, changed] of this.#changed) {
+      if (copiesOf(changed.rows, isUnique) >= changed.oldCopies) continue;
+      this.#endChange(id, changed, mayPublish);
+      this.#changed.delete(id);
     }
+    for (const [id, changed] of this.#changed) this.#endChange(id, changed, mayPublish);
     this.#changed.clear();
   }
 
@@ -136,6 +138,14 @@ export class Result implements ViewOperator<readonly KeyedChange[]> {
     // The entry stays in memory until the commit, so it can be changed in place from now on.
     this.#rows.set(id, rows);
     return changed;
+  }
+
+  #endChange(id: string, { rows, oldText, oldCopies, row }: ChangedRows, mayPublish: boolean): void {
+    const hasChanged = rows.versions.at(-1)?.text !== oldText || copiesOf(rows, this.#topic.keys.isUnique) !== oldCopies;
+    if (hasChanged) rows.timestamp = this.#context.nowMs;
+    if (hasChanged && mayPublish) this.#publish(id, rows, row ?? decodeRow(rows, oldText));
+    else if (hasChanged) this.#queueChange(id, rows, oldText);
+    this.#removeIfGone(id, rows);
   }
 
   #removeIfGone(id: string, { versions, publishedCopies, group }: ResultRows): void {
@@ -202,16 +212,19 @@ export class Result implements ViewOperator<readonly KeyedChange[]> {
   #correct([partition, key, isTombstone]: Stray): void {
     const { keys } = this.#topic;
     const { id = '', copy = 1 } = keys.parse(key) ?? {};
-    const isJustPublished = this.#publishIfQueued(id);
     const rows = this.#rows.get(id);
-    const text = rows !== undefined && copy <= rows.publishedCopies ? rows.versions.at(-1)?.text : undefined;
-    const row = text === undefined ? undefined : (structuredValues.decode(text) as Row);
+    const row = rows !== undefined && copy <= copiesOf(rows, keys.isUnique) ? decodeRow(rows, undefined) : undefined;
     const ownKey = row && (rows?.recordKey || keys.keyOf(id, row, copy));
     const isOwnKey = ownKey !== undefined && utf8Of(ownKey) === key;
     // A key lies in another partition if the topic has gained partitions since. The view's row would not overwrite it there.
     const isInOwnPartition = partition === this.#partitionOf(bytesOf(key));
-    if (!isTombstone && !(isOwnKey && isInOwnPartition)) this.#send(bytesOf(key), null, partition);
-    if (isOwnKey && !(isJustPublished && isInOwnPartition)) this.#write(ownKey, row as Row);
+    const deleteStray = () => void (isTombstone || this.#send(bytesOf(key), null, partition));
+    if (!isOwnKey || !isInOwnPartition) deleteStray();
+    if (!isOwnKey) return;
+    const isJustPublished = this.#publishIfQueued(id);
+    // The copies of a row are published in slices, and this one may be gone before its turn comes.
+    if (copy > (this.#rows.get(id)?.publishedCopies ?? 0)) deleteStray();
+    else if (!isJustPublished) this.#write(ownKey, row as Row);
   }
 
   /** Writes a row, or a tombstone for null. A row that the topic cannot take is reported and deleted, so that no old version stays. */
