@@ -9,7 +9,6 @@ export const icebergSink = defineSink<typeof SETTINGS, IcebergSink>({
   doc: "Appends records to Apache Iceberg tables, or keeps those current from keys, tombstones and Debezium's change events.",
   guarantee: 'exactly-once',
   config: SETTINGS,
-  keepsNulls: true,
   check: configProblems,
   batchSize: () => 2_000,
   // These modules are imported on demand, because the worker must be able to list this connector while its libraries are not installed.

@@ -45,7 +45,6 @@ function holdingSink(durable: unknown[], drains: boolean) {
     name: 'mock-holder',
     doc: 'Holds records.',
     config: {},
-    keepsNulls: true,
     open: (): SinkRecord[] => [],
     write(records, { reject }, held) {
       for (const record of records)
@@ -74,7 +73,7 @@ test.each(['{oops', '"poison"'])('a sink stores the records before %s if it can 
 test.each([
   [{}, null],
   [{ 'value.converter.replace.null.with.default': true }, 7],
-])('with %j, a sink that keeps nulls gets %j for a null that has a default', async (config, expected) => {
+])('with %j, a sink gets %j for a null that has a default', async (config, expected) => {
   const durable: unknown[] = [];
   const { connect, send } = await start({ plugins: [holdingSink(durable, true)] });
   await send([JSON.stringify({ schema: { type: 'int32', optional: true, default: 7 }, payload: null }), '{oops']);

@@ -259,11 +259,6 @@ export interface SourceDefinition<Declared extends Settings = Settings> extends 
 
 export interface SinkDefinition<Declared extends Settings = Settings, State = unknown> extends ConnectorDefinition<Declared> {
   readonly kind: 'sink';
-  /**
-   * If true, the converters keep a null instead of replacing it with the field's default, unless the configuration sets
-   * `replace.null.with.default`. Default: false.
-   */
-  readonly keepsNulls?: boolean;
   /** The most records in one call of `write`. The worker never waits to fill a batch. Default: 500. */
   batchSize?(config: ConfigOf<Declared>): number;
   /** The topics for `context.report`. `name` is the connector's. A configuration is refused if the sink would read one of them. */

@@ -155,11 +155,6 @@ async function resolveDefaults({ 'connector.class': given = '' }: RawConfig, sou
   return Object.fromEntries([...kept, ...own]);
 }
 
-function keepingNulls(settings: Settings): Settings {
-  const setting = settings['replace.null.with.default'];
-  return setting?.type === 'boolean' ? { ...settings, 'replace.null.with.default': { ...setting, default: false } } : settings;
-}
-
 /**
  * Adds the worker's converter keys where the connector names no converter. Unlike in Kafka, a key such as `value.converter.schemas.enable`
  * then applies without `value.converter`.
@@ -233,8 +228,7 @@ class Resolver {
     for (const part of PARTS) {
       const key = `${part}.converter` as const;
       const name = common[key] || DEFAULT_CONVERTERS[part];
-      const adapt = plugin.kind === 'sink' && plugin.keepsNulls ? keepingNulls : undefined;
-      converters[part] = await this.#configured('converter', key, name, `${key}.`, 'Converters', adapt);
+      converters[part] = await this.#configured('converter', key, name, `${key}.`, 'Converters');
     }
     const config = this.#read(plugin, 'connector.class', '', plugin.name);
     reader.finish();
@@ -314,17 +308,10 @@ class Resolver {
     return steps;
   }
 
-  /** Finds a plugin and reads its keys. `adapt` may give those keys other defaults. */
-  async #configured<R extends Role>(
-    role: R,
-    key: string,
-    name: string | undefined,
-    prefix: string,
-    group: string,
-    adapt = (all: Settings) => all,
-  ) {
+  /** Finds a plugin and reads its keys. */
+  async #configured<R extends Role>(role: R, key: string, name: string | undefined, prefix: string, group: string) {
     const plugin = await this.#find(role, key, name);
-    if (plugin !== undefined) return { plugin, config: this.#read({ ...plugin, config: adapt(plugin.config) }, key, prefix, group) };
+    if (plugin !== undefined) return { plugin, config: this.#read(plugin, key, prefix, group) };
     this.reader.skip(prefix);
     return undefined;
   }

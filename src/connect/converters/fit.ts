@@ -43,6 +43,17 @@ export function ownOnly<Result>(name: string, convert: (value: Value) => Result)
   return (value) => convert(typeof value === 'function' || (value as unknown) === Object.prototype ? null : value);
 }
 
+/**
+ * Wraps the writer of a field, so that it gets the schema's default if a required field is missing. A null is a value of its own, and gets
+ * the default only if `replacesNull` is true.
+ */
+export function withDefault<Result>(schema: Schema, replacesNull: boolean, write: (value: Value) => Result): (value: Value) => Result {
+  const fallback = schema.default ?? null;
+  if (fallback === null) return write;
+  if (replacesNull) return (value) => write(value ?? fallback);
+  return schema.optional ? write : (value) => write(value === undefined ? fallback : value);
+}
+
 /** Returns a decimal schema's scale, which may be negative. */
 export function scaleOf({ parameters }: Schema): number {
   const text = parameters?.['scale'];

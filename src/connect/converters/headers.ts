@@ -66,7 +66,7 @@ function formatNested(schema: Schema | undefined, value: Value, depth: number): 
   const inner = (each: Schema | undefined, item: Value) => formatNested(each, item, depth + 1);
   if (Array.isArray(value)) return `[${value.map((item) => inner(schema?.items, item)).join(',')}]`;
   if (schema?.fields !== undefined && isStruct(value)) {
-    const member = (name: string, each: Schema) => inner(each, fieldOf(value as Struct, name) ?? each.default ?? null);
+    const member = (name: string, each: Schema) => inner(each, fieldOf(value as Struct, name));
     return `{${schema.fields.map((field) => `${inner(STRING, field.name)}:${member(field.name, field.schema)}`).join(',')}}`;
   }
   const entries = isMap(value) ? [...value] : isStruct(value) ? Object.entries(value) : undefined;

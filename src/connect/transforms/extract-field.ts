@@ -40,8 +40,7 @@ export const extractField = defineForParts({
       for (let at = 0; at < path.length && value !== null; at++) {
         const struct = structOf({ value }, subjects[at] ?? part);
         const field = fields?.[at];
-        // As in Kafka, a null struct in the middle of the path always gets its default.
-        value = field ? read(struct, field, config['replace.null.with.default'] || at < path.length - 1) : own(struct, path[at] as string);
+        value = field ? read(struct, field, config['replace.null.with.default']) : own(struct, path[at] as string);
       }
       return { schema: fields?.at(-1)?.schema, value };
     };

@@ -3,7 +3,7 @@ import { MAX_DEPTH } from '../../schema/types.ts';
 import { put } from '../../values/types.ts';
 import { DataError } from '../api/errors.ts';
 import type { Data, Field, Schema, Struct, Value } from '../api/record.ts';
-import { defineForParts } from './parts.ts';
+import { defineForParts, REPLACE_NULL } from './parts.ts';
 import { bySchema, fieldSubject, type MutableStruct, objectOf, read, structOf, withFields } from './structs.ts';
 
 /** A field of the result, and the fields that lead to its value. */
@@ -15,12 +15,15 @@ export const flatten = defineForParts({
   name: 'flatten',
   className: 'Flatten',
   doc: (part) => `Replaces the nested structs of the ${part} with their fields. Arrays stay as they are.`,
-  config: { delimiter: { type: 'string', default: '.', importance: 'medium', doc: 'The text between the parts of a new name.' } },
-  create: ({ delimiter }, { part }) => flattener(delimiter, part),
+  config: {
+    delimiter: { type: 'string', default: '.', importance: 'medium', doc: 'The text between the parts of a new name.' },
+    ...REPLACE_NULL,
+  },
+  create: (config, { part }) => flattener(config.delimiter, part, config['replace.null.with.default']),
 });
 
 /** Returns a function that flattens a struct. `part` names the data in error messages. */
-export function flattener(delimiter: string, part: string): (data: Data) => Data {
+export function flattener(delimiter: string, part: string, withDefault = false): (data: Data) => Data {
   const joined = (prefix: string, name: string, depth: number) => {
     if (depth < MAX_DEPTH) return prefix === '' ? name : prefix + delimiter + name;
     throw new DataError(`The ${fieldSubject(prefix)} is more than ${MAX_DEPTH} levels deep. Remove it with ReplaceField first.`);
@@ -59,15 +62,15 @@ export function flattener(delimiter: string, part: string): (data: Data) => Data
     if (data.schema === undefined) return { value: fill({}, struct, '', 0) };
     const { leaves, schema } = planOf(data.schema);
     const value: MutableStruct = {};
-    for (const { name, path } of leaves) put(value, name, valueAt(struct, path));
+    for (const { name, path } of leaves) put(value, name, valueAt(struct, path, withDefault));
     return { schema, value };
   };
 }
 
 /** Reads the value at a path. As in Kafka, a null struct does not get its default here, because the flattened schema has that default. */
-function valueAt(struct: Struct, path: readonly Field[]): Value {
+function valueAt(struct: Struct, path: readonly Field[], withDefault: boolean): Value {
   return path.reduce<Value>(
-    (value, field) => (value === null ? null : read(value as Struct, field, field.schema.type !== 'struct')),
+    (value, field) => (value === null ? null : read(value as Struct, field, withDefault && field.schema.type !== 'struct')),
     struct,
   );
 }

@@ -22,7 +22,7 @@ interface PartDefinition<Declared extends Settings> extends Pick<PluginDefinitio
 }
 
 export const REPLACE_NULL = {
-  'replace.null.with.default': { type: 'boolean', default: true, doc: 'Whether a field that is null gets the default of its schema.' },
+  'replace.null.with.default': { type: 'boolean', default: false, doc: 'Whether a field that is null gets the default of its schema.' },
 } as const;
 
 export function notEmpty(value: string | readonly string[]): string | undefined {

@@ -50,8 +50,12 @@ export function own(struct: Struct, name: string): Value {
   return Object.hasOwn(struct, name) ? (struct[name] ?? null) : null;
 }
 
+/** Returns a field's value. A required field that is missing gets its schema's default. With `withDefault`, so does any null. */
 export function read(struct: Struct, { name, schema }: Field, withDefault: boolean): Value {
-  return own(struct, name) ?? (withDefault ? (schema.default ?? null) : null);
+  const value = own(struct, name);
+  if (value !== null) return value;
+  const isMissing = !schema.optional && !Object.hasOwn(struct, name);
+  return withDefault || isMissing ? (schema.default ?? null) : null;
 }
 
 /** Returns a new struct with these fields. */

@@ -13,7 +13,7 @@ import { unfit } from './row-errors.ts';
 import { inRange, isWhole } from './scalars.ts';
 
 /**
- * Adapts the `usual` reader of a type to what a JSON Schema says about it. For example, a property that is missing or null takes its
+ * Adapts the `usual` reader of a type to what a JSON Schema says about it. For example, a property that is missing takes its
  * default.
  */
 export function storedStyle(type: StoredType, usual: JsonReader): JsonReader {
@@ -24,7 +24,12 @@ export function storedStyle(type: StoredType, usual: JsonReader): JsonReader {
   if (type.kind !== 'STRUCT') return usual;
   if (type.form === 'union') return untaggedReader(type, usual);
   const defaults = type.fields.map((field) => [field.name, (field.type as StoredType).default ?? null] as const);
-  return (json) => usual(json instanceof Map ? new Map(defaults.map(([name, fallback]) => [name, json.get(name) ?? fallback])) : json);
+  return (json) =>
+    usual(
+      json instanceof Map
+        ? new Map(defaults.map(([name, fallback]) => [name, json.has(name) ? (json.get(name) as JsonNode) : fallback]))
+        : json,
+    );
 }
 
 /** Reads a union, by putting the value into the first of the branches that fit it best. `usual` reads the union's struct. */

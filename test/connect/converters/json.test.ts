@@ -107,10 +107,10 @@ describe('the JSON converter', () => {
     await expect(read('['.repeat(100_000))).rejects.toThrow('nested too deeply');
   });
 
-  it('keeps a null with replace.null.with.default=false', async () => {
+  it('keeps a null unless replace.null.with.default is true', async () => {
     const schema = struct({ a: { type: 'string', optional: true, default: 'x' } });
     for (const replaces of [true, false]) {
-      const { read, write } = await configured('json', { 'replace.null.with.default': replaces });
+      const { read, write } = await configured('json', replaces ? { 'replace.null.with.default': true } : {});
       expect((await read(await write(schema, {}))).value).toEqual({ a: replaces ? 'x' : null });
     }
   });

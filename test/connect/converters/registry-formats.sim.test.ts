@@ -71,7 +71,7 @@ describe('random data comes back', () => {
       return Object.fromEntries(fields.map(({ name, schema }) => [name, filled(schema, (value as Record<string, Value>)[name] ?? null)]));
     };
     const property = fc.property(samples({ isFlat: true }, true), async ({ schema, value }) => {
-      const { again } = await open('protobuf', { [key]: true });
+      const { again } = await open('protobuf', { 'optional.for.nullables': false, [key]: true });
       const read = await again(schema, value);
       expect(comparable(read.value)).toEqual(comparable(filled(schema, value)));
       expect(comparable((await again(read.schema, read.value)).value)).toEqual(comparable(read.value));
@@ -80,7 +80,22 @@ describe('random data comes back', () => {
   });
 });
 
+it('Protobuf refuses a null list, unless the user has chosen what becomes of nulls', async () => {
+  const schema = struct({ tags: { type: 'array', optional: true, items: TEXT } });
+  await expect((await open('protobuf')).write(schema, { tags: null })).rejects.toThrow('cannot be null');
+  const chosen = await open('protobuf', { 'optional.for.nullables': true });
+  expect((await chosen.again(schema, { tags: null })).value).toEqual({ tags: [] });
+});
+
 describe.each(FORMATS)('the converter %s', (name) => {
+  it('keeps a null that has a default, and gives only a missing required field its default', async () => {
+    const schema = struct({ discount: { type: 'int32', optional: true, default: 10 }, stock: { type: 'int32', default: 5 } });
+    const { again } = await open(name);
+    expect((await again(schema, { discount: null })).value).toEqual({ discount: null, stock: 5 });
+    expect((await again(schema, { discount: 0, stock: 0 })).value).toEqual({ discount: 0, stock: 0 });
+    await expect(again(schema, { discount: 1, stock: null })).rejects.toThrow('$.stock');
+  });
+
   it("carries Debezium's envelope", async () => {
     const price: Schema = {
       type: 'bytes',

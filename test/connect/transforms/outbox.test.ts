@@ -8,7 +8,7 @@ import { configured, problemsOf } from './configured.ts';
 import { CHANGE_MS, change, ROUTER } from './outbox.ts';
 
 const EXPAND = { 'table.expand.json.payload': 'true' };
-const KEEP = { 'table.json.payload.null.behavior': 'optional_bytes', 'table.json.payload.empty.array.behavior': 'optional_string' };
+const IGNORE = { 'table.json.payload.null.behavior': 'ignore', 'table.json.payload.empty.array.behavior': 'ignore' };
 const PLACE = 'table.fields.additional.placement';
 const router = (config = {}) => configured<ConnectRecord>(ROUTER, config);
 const jsonOf = ({ valueSchema, value }: ConnectRecord) => plainJson(valueSchema, value);
@@ -101,8 +101,8 @@ describe('an expanded payload', () => {
     expect(router({ ...EXPAND, 'field.name.adjustment.mode': 'avro' })(change({ payload: '{"a-b":1}' })).value).toEqual({ a_b: 1 });
   });
 
-  test('counts the nulls and empty arrays that it leaves out', () => {
-    const apply = router(EXPAND);
+  test('counts the nulls and empty arrays that it is told to leave out', () => {
+    const apply = router({ ...EXPAND, ...IGNORE });
     expect(apply(change({ payload: '{"a":null,"b":{"c":[]},"d":1}' })).value).toEqual({ b: {}, d: 1 });
     expect(apply.losses).toMatchObject([{ kind: 'ignored', unit: 'value', count: 2 }]);
   });
@@ -114,7 +114,7 @@ describe('an expanded payload', () => {
   });
 
   test('equals any document, but for the nulls that a struct adds', async () => {
-    const apply = router({ ...EXPAND, ...KEEP });
+    const apply = router(EXPAND);
     const withoutNulls = (text: string) =>
       JSON.parse(text, function (this: unknown, _, value) {
         return value === null && !Array.isArray(this) ? undefined : value === 0 ? 0 : value;

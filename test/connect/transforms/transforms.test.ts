@@ -72,30 +72,30 @@ describe('with a schema', () => {
       'Cast$Value',
       { spec: 'id:string' },
       struct({ id: STRING, note: NOTE, user: ORDER.fields![2]!.schema }),
-      { id: '1152921504606846977', note: 'none', user: { name: 'Ada' } },
+      { id: '1152921504606846977', note: null, user: { name: 'Ada' } },
     ],
-    ['ExtractField$Value', { field: 'note' }, NOTE, 'none'],
-    ['ExtractField$Value', { field: 'note', 'replace.null.with.default': 'false' }, NOTE, null],
+    ['ExtractField$Value', { field: 'note' }, NOTE, null],
+    ['ExtractField$Value', { field: 'note', 'replace.null.with.default': 'true' }, NOTE, 'none'],
     [
       'Flatten$Value',
       {},
       struct({ id: { type: 'int64' }, note: NOTE, 'user.name': { ...STRING, optional: true } }),
-      { id: order.value.id, note: 'none', 'user.name': 'Ada' },
+      { id: order.value.id, note: null, 'user.name': 'Ada' },
     ],
     ['HoistField$Value', { field: 'order' }, struct({ order: ORDER }), { order: order.value }],
     [
       'InsertField$Value',
       { 'partition.field': 'p' },
       { ...ORDER, fields: [...ORDER.fields!, { name: 'p', schema: { type: 'int32', optional: true } }] },
-      { ...order.value, note: 'none', p: null },
+      { ...order.value, note: null, p: null },
     ],
-    ['MaskField$Value', { fields: 'id,note' }, ORDER, { ...order.value, id: 0, note: '' }],
-    ['ReplaceField$Value', { include: 'note', renames: 'note:text,missing:text' }, struct({ text: NOTE }), { text: 'none' }],
+    ['MaskField$Value', { fields: 'id,note' }, ORDER, { ...order.value, id: 0, note: null }],
+    ['ReplaceField$Value', { include: 'note', renames: 'note:text,missing:text' }, struct({ text: NOTE }), { text: null }],
     [
       'SetSchemaMetadata$Value',
       { 'schema.name': 'Order', 'schema.version': '2' },
       { ...ORDER, name: 'Order', version: 2 },
-      { ...order.value, note: 'none' },
+      { ...order.value, note: null },
     ],
   ])('%s with %j derives its schema once', (name, config, schema, value) => {
     const transform = configured(name, config);
@@ -137,7 +137,7 @@ describe('with a schema', () => {
 
   test('ValueToKey makes a key of fields', () => {
     const toKey = configured('ValueToKey', { fields: 'note' });
-    expect(toKey(order)).toMatchObject({ ...order, keySchema: struct({ note: NOTE }), key: { note: 'none' } });
+    expect(toKey(order)).toMatchObject({ ...order, keySchema: struct({ note: NOTE }), key: { note: null } });
     expect(toKey({ value: { note: 'a', id: 1 } })?.key).toEqual({ note: 'a' });
   });
 });

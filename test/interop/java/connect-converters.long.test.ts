@@ -81,12 +81,19 @@ const TYPES = { Short: 'int16', Integer: 'int32', Long: 'int64', Float: 'float',
 const isEarly = (schema: Schema, value: Value) =>
   /Date|Timestamp/.test(JSON.stringify(withDefaults(schema, spelled))) && /"-\d/.test(JSON.stringify(spelled(schema, value)));
 
+const KAFKA_NULLS = { 'replace.null.with.default': true };
+
 const cases: readonly Case[] = [
-  ...[{}, { 'decimal.format': 'NUMERIC' }, { 'replace.null.with.default': false }].flatMap((keys): Case[] => [
+  ...[KAFKA_NULLS, { ...KAFKA_NULLS, 'decimal.format': 'NUMERIC' }, { 'replace.null.with.default': false }].flatMap((keys): Case[] => [
     { title: `JSON ${JSON.stringify(keys)}`, converter: JSON_CONVERTER, keys, samples: random, reads: true },
     { title: `edges of JSON ${JSON.stringify(keys)}`, converter: JSON_CONVERTER, keys, samples: EDGES },
   ]),
-  { title: 'JSON without envelopes', converter: JSON_CONVERTER, keys: { 'schemas.enable': false }, samples: [...random, ...EDGES] },
+  {
+    title: 'JSON without envelopes',
+    converter: JSON_CONVERTER,
+    keys: { ...KAFKA_NULLS, 'schemas.enable': false },
+    samples: [...random, ...EDGES],
+  },
   // Without a schema, Java has no times and no structs, and we take a whole double for a long.
   {
     title: 'JSON without schemas',

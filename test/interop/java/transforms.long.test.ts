@@ -83,11 +83,16 @@ function attempt(kind: new (message: string) => Error, work: () => unknown): Ans
   }
 }
 
+function kafkaDefaultsOf(className: string) {
+  const hasKey = 'replace.null.with.default' in compared[classes.indexOf(className)]!.config;
+  return hasKey ? { 'replace.null.with.default': 'true' } : {};
+}
+
 function answerTo({ className, config, record }: Case): Answer {
   const [problem] = problemsOf(className, config);
   if (problem !== undefined) return { refused: `${problem.key}: ${problem.message}` };
   return attempt(DataError, () => {
-    const result = configured<ConnectRecord | boolean | null>(className, config)(record);
+    const result = configured<ConnectRecord | boolean | null>(className, { ...kafkaDefaultsOf(className), ...config })(record);
     return result !== null && typeof result === 'object' ? encodeRecord(result) : result;
   });
 }

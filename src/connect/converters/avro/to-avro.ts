@@ -8,11 +8,11 @@ import { BITS, isInteger, toLatin1 } from '../../../values/scalars.ts';
 import { structMapper } from '../../../values/structs.ts';
 import { type Value as AvroValue, Variant } from '../../../values/types.ts';
 import type { Field, Schema, Value } from '../../api/record.ts';
-import { decimalBytes, fieldOf, isStruct, kindOf, mapOf, ownOnly, scaleOf } from '../fit.ts';
+import { decimalBytes, fieldOf, isStruct, kindOf, mapOf, ownOnly, scaleOf, withDefault } from '../fit.ts';
 import { numberText } from '../java-text.ts';
 import { identityOf } from '../json/schema.ts';
 import type { AvroStyle } from '../registry/keys.ts';
-import { entryFields, fallbackOf, freeName, PRECISION, symbolsOf, validName } from '../registry/mapping.ts';
+import { entryFields, freeName, PRECISION, symbolsOf, validName } from '../registry/mapping.ts';
 import * as names from './names.ts';
 
 /** Converts a Connect value to the value that Avro's encoder takes. */
@@ -158,9 +158,8 @@ export class ToAvro {
 
   #structConverter({ fields = [] }: Schema): Convert {
     const converts = fields.map(({ name, schema }) => {
-      const convert = this.converter(schema);
-      const fallback = fallbackOf(schema, this.#config['ignore.default.for.nullables']);
-      return ownOnly(name, fallback === null ? convert : (value) => convert(value ?? fallback));
+      const convert = withDefault(schema, !this.#config['ignore.default.for.nullables'], this.converter(schema));
+      return ownOnly(name, convert);
     });
     const given = fields.map(({ name }) => name);
     const written = given.map((name) => this.#fieldName(name));

@@ -17,7 +17,7 @@ import { ifDescribable } from '../registry/mapping.ts';
 import { FromAvro } from './from-avro.ts';
 import { ToAvro } from './to-avro.ts';
 
-/** AvroConverter's defaults, except that a null stays null. */
+/** AvroConverter's defaults. */
 export const AVRO_STYLE: AvroStyle = {
   'connect.meta.data': true,
   'enhanced.avro.schema.support': false,

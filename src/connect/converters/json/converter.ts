@@ -31,7 +31,7 @@ const KEYS = {
     default: 'BASE64',
     doc: 'Writes a decimal as its bytes or as a number. It reads both.',
   },
-  'replace.null.with.default': { type: 'boolean', default: true, doc: "Replaces a null with its schema's default, in both directions." },
+  'replace.null.with.default': { type: 'boolean', default: false, doc: "Replaces a null with its schema's default, in both directions." },
   'schema.content': {
     type: 'string',
     default: '',

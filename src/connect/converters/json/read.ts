@@ -14,7 +14,7 @@ import { kindOf, ownOnly, scaleOf } from '../fit.ts';
 /** Converts JSON, as `parseExact` returns it, to a value. Throws a `Mismatch` if it does not fit. */
 export type Read = (json: unknown) => Value;
 
-/** Options for reading JSON. If `replacesNull` is true, a null becomes the schema's default. */
+/** Options for reading JSON. A missing field gets its schema's default. If `replacesNull` is true, so does a null. */
 export interface ReadStyle {
   readonly replacesNull: boolean;
   /**
@@ -29,9 +29,13 @@ const NOT_FINITE = new Set<unknown>(['NaN', 'Infinity', '-Infinity']);
 export function jsonReader(schema: Schema | undefined, style: ReadStyle): Read {
   if (schema === undefined) return (json) => (json ?? null) as Value;
   const read = style.special?.(schema, style) ?? requiredReader(schema, style);
-  const fallback = style.replacesNull ? (schema.default ?? null) : null;
+  const fallback = schema.default ?? null;
   if (fallback === null && !schema.optional) return read;
-  return (json) => (json === null || json === undefined ? fallback : read(json));
+  if (fallback === null || style.replacesNull) return (json) => (json === null || json === undefined ? fallback : read(json));
+  return (json) => {
+    if (json === undefined) return fallback;
+    return json === null && schema.optional ? null : read(json);
+  };
 }
 
 function requiredReader(schema: Schema, style: ReadStyle): Read {

@@ -13,7 +13,7 @@ import { BITS, isInteger } from '../../../values/scalars.ts';
 import { structWriter } from '../../../values/structs.ts';
 import type { Struct as ModelStruct } from '../../../values/types.ts';
 import type { Schema, Value } from '../../api/record.ts';
-import { dataError, decimalBytes, isStruct, kindOf, ownOnly, scaleOf } from '../fit.ts';
+import { dataError, decimalBytes, isStruct, kindOf, ownOnly, scaleOf, withDefault } from '../fit.ts';
 
 /**
  * How values are written as JSON. `hasNumericDecimals` writes decimals as numbers, and `replacesNull` writes a schema's default for a null.
@@ -106,10 +106,9 @@ export class JsonWriter {
 
   #nullable(schema: Schema): Write {
     const write = this.#style.special?.(schema, this) ?? this.#required(schema);
-    const fallback = this.#style.replacesNull ? (schema.default ?? null) : null;
-    if (fallback === null && !schema.optional && !this.#style.isNatural) return write;
-    const forNull = fallback === null ? 'null' : write(fallback);
-    return (value) => (value === null || value === undefined ? forNull : write(value));
+    const mayBeNull = schema.optional || this.#style.isNatural;
+    const orNull: Write = mayBeNull ? (value) => (value === null || value === undefined ? 'null' : write(value)) : write;
+    return withDefault(schema, this.#style.replacesNull, orNull);
   }
 
   #required(schema: Schema): Write {

@@ -1,14 +1,15 @@
 /** Fills a Protobuf message from Connect's data. Fields are matched by their names, so the message may come from any schema. */
 import { create, type DescEnum, type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
 import { isFieldError, type ReflectList, type ReflectMap, type ReflectMessage, reflect } from '@bufbuild/protobuf/reflect';
+import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
 import { Mismatch, within } from '../../../schema/mismatch.ts';
 import { isWrapper, logicalMessageOf } from '../../../values/protobuf/confluent.ts';
 import { mapItems, mismatch, refuse } from '../../../values/refusals.ts';
 import { isInteger } from '../../../values/scalars.ts';
 import type { Field, Schema, Struct, Value } from '../../api/record.ts';
-import { fieldOf, isStruct, kindOf, mapOf } from '../fit.ts';
+import { isStruct, kindOf, mapOf, ownOnly, withDefault } from '../fit.ts';
 import type { ProtobufConfig } from '../registry/keys.ts';
-import { entryFields, fallbackOf } from '../registry/mapping.ts';
+import { entryFields } from '../registry/mapping.ts';
 import { isUnion } from './messages.ts';
 import { protoName } from './to-proto.ts';
 
@@ -35,20 +36,34 @@ function structFiller(fields: readonly Field[], type: DescMessage, config: Proto
   const members = fields.flatMap(({ name, schema }) => {
     const field = byName.get(protoName(name, config));
     const fill = isUnion(schema) ? structFiller(schema.fields ?? [], type, config) : field && fieldFiller(schema, field, config);
-    const fallback = fallbackOf(schema, config['ignore.default.for.nullables']);
-    return fill === undefined ? [] : { name, fill, fallback, isOptional: schema.optional };
+    if (fill === undefined) return [];
+    const checked = withDefault(schema, !config['ignore.default.for.nullables'], nullChecker(schema, field, config));
+    return { name, fill, checked: ownOnly(name, checked) };
   });
   return (message, given) => {
     const struct: Struct = isStruct(given) ? given : refuse('a struct', given);
-    for (const { name, fill, fallback, isOptional } of members) {
-      const value = fieldOf(struct, name) ?? fallback;
+    for (const { name, fill, checked } of members) {
       try {
+        const value = checked(struct[name] as Value);
         if (value !== null) fill(message, value);
-        else if (!isOptional) refuse('a value', value);
       } catch (error) {
-        throw within(name, isFieldError(error) ? mismatch("the type of the message's field", value) : error);
+        throw within(name, isFieldError(error) ? mismatch("the type of the message's field", struct[name]) : error);
       }
     }
+  };
+}
+
+/**
+ * Returns a function that passes a value on, and refuses a null that the field cannot hold. A list or a plain scalar that is not set reads
+ * as empty or zero, which is accepted only from a user who has set `optional.for.nullables`.
+ */
+function nullChecker(schema: Schema, field: DescField | undefined, config: ProtobufConfig): (value: Value) => Value {
+  if (!schema.optional) return (value) => value ?? refuse('a value', null);
+  const holdsNull = field === undefined || field.presence !== FeatureSet_FieldPresence.IMPLICIT;
+  if (holdsNull || config['optional.for.nullables'] !== undefined) return (value) => value ?? null;
+  return (value) => {
+    if (value !== null && value !== undefined) return value;
+    throw new Mismatch('this field of Protobuf cannot be null. Use Avro or JSON, or set optional.for.nullables=true to write it as empty');
   };
 }
 

@@ -72,7 +72,8 @@ export class ToProto {
       throw new DataError(`The field ${quoted(name)} is an array of ${item.type}s, which Protobuf does not have. Use Avro or JSON Schema.`);
     const isNullable = item.optional === true && !isInOneof;
     const isRepeated = schema.type === 'array' || schema.type === 'map';
-    const label = isRepeated ? 'repeated ' : isNullable && this.#config['optional.for.nullables'] ? 'optional ' : '';
+    const marksNullable = this.#config['optional.for.nullables'] ?? !this.#config['wrapper.for.nullables'];
+    const label = isRepeated ? 'repeated ' : isNullable && marksNullable ? 'optional ' : '';
     const type = this.#type(item, scope, isNullable && this.#config['wrapper.for.nullables']);
     return `${label}${type} ${protoName(name, this.#config)} = ${tagOf(schema, scope)}${optionsOf(item)};`;
   }

@@ -99,8 +99,3 @@ export function freeName(name: string, taken: Set<string>): string {
   taken.add(free);
   return free;
 }
-
-/** Returns the value that is written for a field that is null: its default, or null. */
-export function fallbackOf(schema: Schema, ignoresDefaults: boolean): Value {
-  return ignoresDefaults && schema.optional ? null : (schema.default ?? null);
-}

@@ -136,8 +136,7 @@ class EventRouter {
         count: expanded.leftOut,
         place: `a payload for the topic ${topic}`,
         cause: "The outbox router leaves out a payload's fields that are null or an empty array.",
-        remedy:
-          'To keep them, set table.json.payload.null.behavior=optional_bytes and table.json.payload.empty.array.behavior=optional_string.',
+        remedy: 'To keep them, remove table.json.payload.null.behavior and table.json.payload.empty.array.behavior.',
       });
     return expanded;
   }

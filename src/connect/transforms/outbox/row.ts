@@ -38,20 +38,20 @@ export class OutboxRow {
   }
 
   text(name: string, key: string): string {
-    const column = this.#withDefault(name, key);
+    const column = this.column(name, key);
     if (typeof column.value === 'string') return column.value;
     throw misfit(name, column, key, 'text');
   }
 
   integer(name: string, key: string): number | undefined {
-    const column = this.#withDefault(name, key);
+    const column = this.column(name, key);
     const { value } = column;
     if (value === null || (typeof value === 'number' && value === (value | 0) && value >= 0)) return value ?? undefined;
     throw misfit(name, column, key, 'an integer that is not negative');
   }
 
   timestampMs(name: string, key: string): number | undefined {
-    const column = this.#withDefault(name, key);
+    const column = this.column(name, key);
     const { schema, value } = column;
     if (value === null) return undefined;
     const unit = UNITS.get(schema?.name);
@@ -59,11 +59,6 @@ export class OutboxRow {
     const ms = typeof value === 'string' && ISO_TIMESTAMP.test(value) ? Date.parse(value) : Number.NaN;
     if (Number.isNaN(ms)) throw misfit(name, column, key, 'a timestamp');
     return ms;
-  }
-
-  #withDefault(name: string, key: string): Data {
-    const { schema, value } = this.column(name, key);
-    return { schema, value: value ?? schema?.default ?? null };
   }
 }
 

@@ -75,13 +75,13 @@ export const OUTBOX = {
   'table.json.payload.null.behavior': {
     type: 'enum',
     values: ['ignore', 'optional_bytes'],
-    default: 'ignore',
+    default: 'optional_bytes',
     doc: 'Whether an expanded field that is null is left out and counted, or kept with the type bytes.',
   },
   'table.json.payload.empty.array.behavior': {
     type: 'enum',
     values: ['ignore', 'optional_string'],
-    default: 'ignore',
+    default: 'optional_string',
     doc: 'Whether an expanded field that is an empty array is left out and counted, or kept as an array of strings.',
   },
   'field.name.adjustment.mode': {

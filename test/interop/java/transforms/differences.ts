@@ -33,6 +33,11 @@ function onlyJavaFails(classes: RegExp, message: RegExp, applies: (given: Case) 
 
 export const DIFFERENCES: readonly Difference[] = [
   {
+    row: 'A null in a field that has a default',
+    explains: ({ className, config }) =>
+      /ExtractField/.test(className) && config['replace.null.with.default'] === 'false' && /\./.test(config['field'] ?? ''),
+  },
+  {
     row: 'A wrong `replacement`, `timestamp.format` or path',
     explains: ({ className, config }, java, { refused = '' }) =>
       /^replacement: (?:A '\$' stands alone|The pattern has no group)/.test(refused) ||
