@@ -1,6 +1,6 @@
 /** The patterns of Java's SimpleDateFormat, and formatting by them, in UTC and English. `date-parse.ts` reads dates. */
 import { messageOf } from '../base/errors.ts';
-import { type CalendarDate, DAY_MS, dateOf, dayBy, modulo, monthStart, weekdayOf, weekOf, yearStart } from './calendar.ts';
+import { type CalendarDate, DAY_MS, dateOf, modulo, monthStart, weekdayOf, weekOf } from './calendar.ts';
 
 /** A run of one pattern letter, such as `yyyy`. */
 export interface DateField {
@@ -14,8 +14,20 @@ export const MONTHS = 'January February March April May June July August Septemb
 export const WEEKDAYS = 'Sunday Monday Tuesday Wednesday Thursday Friday Saturday'.split(' ');
 const LETTERS = 'GyYMLwWDdFEuaHkKhmsSzZX';
 
-/** Compiles a SimpleDateFormat pattern. @throws SyntaxError whose message is a sentence for the user. */
+/**
+ * Compiles a SimpleDateFormat pattern. Unlike in Java, `S` is a fraction of a second, and `Y` without `w` is the calendar's year.
+ * @throws SyntaxError whose message is a sentence for the user
+ */
 export function compileDatePattern(pattern: string): DatePattern {
+  const parts = splitPattern(pattern);
+  const has = (letters: string) => parts.some((part) => typeof part === 'object' && letters.includes(part.letter));
+  if (has('hK') && !has('aHk')) throw new SyntaxError('Without `a` for AM or PM, h and K confuse morning and evening. Write HH.');
+  if (has('D') && has('ML') && !has('d')) throw new SyntaxError('D is the day of the year. For the day of the month, write dd.');
+  if (has('w')) return parts;
+  return parts.map((part) => (typeof part === 'object' && part.letter === 'Y' ? { ...part, letter: 'y' } : part));
+}
+
+function splitPattern(pattern: string): DatePattern {
   return [...pattern.matchAll(/''|'((?:[^']|'')+)'(?!')|([a-zA-Z])\2*|[^a-zA-Z']+|'/g)].map(([whole, text, letter]) => {
     if (whole === "'") throw new SyntaxError("A quote is not closed. Write '' for the character.");
     if (letter === undefined) return (text ?? whole).replaceAll("''", "'");
@@ -31,20 +43,29 @@ export function datePatternProblem(pattern: string): string | undefined {
     compileDatePattern(pattern);
     return undefined;
   } catch (error) {
-    return `This is not a pattern of Java's SimpleDateFormat. ${messageOf(error)}`;
+    return `This is not a usable pattern of Java's SimpleDateFormat. ${messageOf(error)}`;
   }
 }
 
-/** Formats a time, given in milliseconds since 1970. */
-export function formatDate(pattern: DatePattern, ms: number): string {
+/** Formats a time, given in milliseconds since 1970 and the nanoseconds after them. */
+export function formatDate(pattern: DatePattern, ms: number, nanos = 0): string {
   const time = modulo(ms, DAY_MS);
   const day = (ms - time) / DAY_MS;
   const date = dateOf(day);
   let text = '';
   for (const part of pattern) {
-    text += typeof part === 'string' ? part : (wordOf(part, date, day, time) ?? padded(part, numberOf(part.letter, date, day, time)));
+    if (typeof part === 'string') text += part;
+    else if (part.letter === 'S') text += fractionOf(part, time, nanos);
+    else text += wordOf(part, date, day, time) ?? padded(part, numberOf(part.letter, date, day, time));
   }
   return text;
+}
+
+/** Writes the fraction of the second. A pattern with fewer than three letters still gets all digits of the milliseconds. */
+function fractionOf({ count }: DateField, time: number, nanos: number): string {
+  const digits = String((time % 1_000) * 1_000_000 + nanos).padStart(9, '0');
+  const kept = digits.slice(0, Math.max(3, count)).replace(/0+$/, '');
+  return kept.padEnd(count, '0');
 }
 
 function wordOf({ letter, count }: DateField, { year, month }: CalendarDate, day: number, time: number): string | undefined {
@@ -70,7 +91,8 @@ function wordOf({ letter, count }: DateField, { year, month }: CalendarDate, day
   }
 }
 
-function numberOf(letter: string, { year, month, dayOfMonth }: CalendarDate, day: number, time: number): number {
+/** Returns the number that a pattern letter stands for at a time, which is given in milliseconds since midnight. */
+export function numberOf(letter: string, { year, month, dayOfMonth }: CalendarDate, day: number, time: number): number {
   const hour = Math.floor(time / 3_600_000);
   switch (letter) {
     case 'y':
@@ -92,19 +114,17 @@ function numberOf(letter: string, { year, month, dayOfMonth }: CalendarDate, day
       return Math.floor(time / 60_000) % 60;
     case 's':
       return Math.floor(time / 1_000) % 60;
-    case 'S':
-      return time % 1_000;
     case 'D':
-      return day - yearStart(year) + 1;
+      return day - monthStart(year, 0) + 1;
     case 'u':
       return weekdayOf(day) || 7;
     case 'Y':
     case 'w': {
       const weekYear = dateOf(day + 6 - weekdayOf(day)).year;
-      return letter === 'Y' ? weekYear : weekOf(day, yearStart(weekYear));
+      return letter === 'Y' ? weekYear : weekOf(day, monthStart(weekYear, 0));
     }
     default: {
-      const start = dayBy((isJulian) => monthStart(year, month, isJulian));
+      const start = monthStart(year, month);
       return letter === 'W' ? weekOf(day, start) : Math.floor((day - start) / 7) + 1;
     }
   }

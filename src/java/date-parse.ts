@@ -1,6 +1,6 @@
-/** Reads a date as Java's lenient SimpleDateFormat does: a field that is too large carries over, and text after the date is ignored. */
-import { DAY_MS, dateOf, dayBy, MAX_TIME_MS, modulo, monthStart, weekdayOf } from './calendar.ts';
-import { type DateField, type DatePattern, MONTHS, WEEKDAYS } from './date-format.ts';
+/** Reads a date by a pattern of Java's SimpleDateFormat. Unlike Java, it refuses a date that does not exist, and text after the date. */
+import { DAY_MS, dateOf, MAX_TIME_MS, modulo, monthStart, weekdayOf } from './calendar.ts';
+import { type DateField, type DatePattern, MONTHS, numberOf, WEEKDAYS } from './date-format.ts';
 
 const HOUR_MS = 3_600_000;
 const abbreviated = (names: readonly string[]) => names.map((name) => name.slice(0, 3));
@@ -36,15 +36,20 @@ const ISO_OFFSETS = [/Z|([+-])(\d\d)/y, /Z|([+-])(\d\d)(\d\d)/y, /Z|([+-])(\d\d)
 const OFFSET = /([+-])(\d\d)(\d\d)/y;
 const GMT_OFFSET = /GMT(?:([+-])(\d\d?):(\d\d)|(?![+-]))/iy;
 
+/** A time as milliseconds since 1970, and the nanoseconds after them. */
+export interface ExactTime {
+  readonly ms: number;
+  readonly nanos: number;
+}
+
 /**
- * Parses a date by a SimpleDateFormat pattern. Returns milliseconds since 1970, or undefined if the text does not fit the pattern.
+ * Parses a date by a SimpleDateFormat pattern. Returns undefined if the text does not fit the pattern.
  * @param nowMs decides the century of a two-digit year, which is at most 80 years before `nowMs`, and less than 20 years after it
  */
-export function parseDate(pattern: DatePattern, text: string, nowMs: number): number | undefined {
+export function parseDate(pattern: DatePattern, text: string, nowMs: number): ExactTime | undefined {
   const reading = new DateScanner(text, nowMs);
   const isRead = pattern.every((part, at) => (typeof part === 'string' ? reading.literal(part) : reading.field(part, pattern[at + 1])));
-  const ms = isRead ? reading.time() : Number.NaN;
-  return Math.abs(ms) <= MAX_TIME_MS ? ms : undefined;
+  return isRead ? reading.time() : undefined;
 }
 
 function isNumeric({ letter, count }: DateField): boolean {
@@ -53,14 +58,15 @@ function isNumeric({ letter, count }: DateField): boolean {
 
 /**
  * Scans one text along a pattern. `literal` and `field` each consume a part and return whether it fit, and `time` then combines the
- * collected fields by the rules of Java's lenient calendar.
+ * collected fields.
  */
 class DateScanner {
   readonly #text: string;
   readonly #nowMs: number;
-  /** The fields read so far, by pattern letter and in the order of reading. Where fields disagree, the later one wins. */
+  /** The fields read so far, by pattern letter and in the order of reading. */
   readonly #fields = new Map<string, number>();
   #at = 0;
+  #nanos = 0;
   /**
    * The start of the hundred-year window in which two-digit years are placed, in milliseconds since 1970. It is set only if the parsed year
    * is the window's first year. A date in that year may lie before the window's start, and then moves 100 years forward.
@@ -85,9 +91,12 @@ class DateScanner {
     if (!isNumeric(field)) return this.#zone(field);
     // Limit the number to the pattern's width only if another number follows directly.
     const end = typeof next === 'object' && isNumeric(next) ? start + field.count : this.#text.length;
-    const digits = /^-?\d+/.exec(this.#text.slice(this.#at, end))?.[0];
-    if (digits === undefined || end > this.#text.length || Math.abs(Number(digits)) >= 2 ** 31) return false;
+    const digits = /^\d{1,9}/.exec(this.#text.slice(this.#at, end))?.[0];
+    if (digits === undefined || end > this.#text.length) return false;
     this.#at += digits.length;
+    if (letter === 'S') return this.#fraction(digits, field);
+    // With `yyyy`, the text 24 is a mistake, and not the year 24.
+    if ((letter === 'y' || letter === 'Y') && field.count > 2 && digits.length < field.count) return false;
     const value = Number(digits);
     if (letter === 'y' || letter === 'Y') this.#set(letter, field.count < 3 && /^\d\d$/.test(digits) ? this.#fullYear(value) : value);
     else if (letter === 'k') this.#set('H', value === 24 ? 0 : value);
@@ -97,9 +106,34 @@ class DateScanner {
     return letter !== 'u' || (value >= 1 && value <= 7);
   }
 
-  time(): number {
-    const ms = this.#timeIn(0);
-    return ms < (this.#centuryStartMs ?? ms) ? this.#timeIn(100) : ms;
+  /** Returns undefined if text is left, or if the fields are not those of any time. */
+  time(): ExactTime | undefined {
+    const early = this.#timeIn(0);
+    const ms = early < (this.#centuryStartMs ?? early) ? this.#timeIn(100) : early;
+    const isValid = this.#at === this.#text.length && Math.abs(ms) <= MAX_TIME_MS && this.#agreesWith(ms);
+    return isValid ? { ms, nanos: this.#nanos } : undefined;
+  }
+
+  /** Whether the time has the fields that were read. It does not if one was too large and has carried over, as in 30 February. */
+  #agreesWith(ms: number): boolean {
+    const local = ms + (this.#fields.get('Z') ?? 0);
+    const time = modulo(local, DAY_MS);
+    const day = (local - time) / DAY_MS;
+    const date = dateOf(day);
+    return [...this.#fields].every(([letter, value]) => {
+      if (letter === 'M') return value === date.month;
+      if (letter === 'E') return value === weekdayOf(day);
+      if (letter === 'a') return value === Number(time >= DAY_MS / 2);
+      return 'GyYSZ'.includes(letter) || value === numberOf(letter, date, day, time);
+    });
+  }
+
+  /** Reads the fraction of a second, up to the pattern's number of digits, but at least the milliseconds. */
+  #fraction(digits: string, { count }: DateField): true {
+    const nanos = Number(digits.slice(0, Math.max(3, count)).padEnd(9, '0'));
+    this.#set('S', Math.floor(nanos / 1_000_000));
+    this.#nanos = nanos % 1_000_000;
+    return true;
   }
 
   #word(letter: string, names: readonly string[]): boolean {
@@ -119,7 +153,7 @@ class DateScanner {
   #fullYear(short: number): number {
     const { year, month, dayOfMonth } = dateOf(Math.floor(this.#nowMs / DAY_MS));
     const first = year - 80;
-    const startMs = (monthStart(first, month, false) + dayOfMonth - 1) * DAY_MS + modulo(this.#nowMs, DAY_MS);
+    const startMs = (monthStart(first, month) + dayOfMonth - 1) * DAY_MS + modulo(this.#nowMs, DAY_MS);
     this.#centuryStartMs = short === first % 100 ? startMs : undefined;
     return first + modulo(short - first, 100);
   }
@@ -129,18 +163,11 @@ class DateScanner {
     const isHalfDay = this.#order('H') === 0 || this.#orderOfBoth('K', 'a') > this.#order('H');
     const hour = isHalfDay ? get('K') + 12 * get('a') : get('H');
     const time = hour * HOUR_MS + get('m') * 60_000 + get('s') * 1_000 + get('S');
-    const carried = Math.floor(time / DAY_MS);
     const isWeekDate = this.#order('Y') > this.#order('y');
     const yearOfEra = (isWeekDate ? get('Y') : get('y', 1970)) + laterYears;
     const year = get('G', 1) === 1 ? yearOfEra : 1 - yearOfEra;
     const rule = isWeekDate ? 'w' : this.#rule();
-    // Like Java, use the Julian calendar for years before 1582, and for weeks and days counted from the start of 1582, even if they carry
-    // into later years.
-    const day =
-      year < 1582 || (year === 1582 && (rule === 'w' || rule === 'D'))
-        ? carried + this.#day(rule, year, true)
-        : dayBy((isJulian) => carried + this.#day(rule, year, isJulian));
-    return day * DAY_MS + modulo(time, DAY_MS) - get('Z');
+    return this.#day(rule, year) * DAY_MS + time - get('Z');
   }
 
   /** Returns the pattern letter of the field that determines the day. A week number takes priority only together with a weekday. */
@@ -154,13 +181,13 @@ class DateScanner {
     return latest(complete) ?? latest({ W, F: Math.max(F, E), w }) ?? 'd';
   }
 
-  #day(rule: string, year: number, isJulian: boolean): number {
+  #day(rule: string, year: number): number {
     const count = this.#fields.get(rule) ?? 1;
     const month = rule === 'D' || rule === 'w' ? 0 : (this.#fields.get('M') ?? 0);
-    const start = monthStart(year, rule === 'F' && count < 0 ? month + 1 : month, isJulian);
+    const start = monthStart(year, month);
     if (rule === 'd' || rule === 'D') return start + count - 1;
     const ahead = (this.#fields.get('E') ?? 0) - weekdayOf(start);
-    return rule === 'F' ? start + modulo(ahead, 7) + 7 * (count < 0 ? count : count - 1) : start + ahead + 7 * (count - 1);
+    return rule === 'F' ? start + modulo(ahead, 7) + 7 * (count - 1) : start + ahead + 7 * (count - 1);
   }
 
   #set(letter: string, value: number): void {

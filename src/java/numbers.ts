@@ -67,7 +67,7 @@ export function truncated(value: number, bits: number): number | bigint {
 }
 
 /** Clamps an integer to the range of a long. */
-export function clamped(value: bigint): number | bigint {
+function clamped(value: bigint): number | bigint {
   return int64Of(BigInt.asIntN(64, value) === value ? value : value < 0n ? -(2n ** 63n) : 2n ** 63n - 1n);
 }
 

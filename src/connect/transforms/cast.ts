@@ -1,24 +1,26 @@
-/** Cast: changes the type of fields, or of a whole key or value, by Java's rules. */
+/** Cast: changes the type of fields, or of a whole key or value. A value that the new type cannot hold fails its record. */
 
 import { toBase64 } from '../../base/base64.ts';
 import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
 import { isDate } from '../../base/realms.ts';
 import { DAY_MS } from '../../java/calendar.ts';
-import { compileDatePattern, formatDate } from '../../java/date-format.ts';
-import { decimalText, doubleText, floatText, parseFloating, parseInteger, truncated, wrapped } from '../../java/numbers.ts';
+import { compileDatePattern } from '../../java/date-format.ts';
+import { decimalText, doubleText, floatText, parseFloating, parseInteger } from '../../java/numbers.ts';
 import { Decimal } from '../../values/decimal.ts';
-import { BITS } from '../../values/scalars.ts';
+import { BITS, isInteger } from '../../values/scalars.ts';
+import { int64Of } from '../../values/types.ts';
 import { type Data, LOGICAL, type Schema, type SchemaType, type Value } from '../api/record.ts';
 import { harmless, invalidRecord } from '../api/safe-cause.ts';
 import { defineForParts, notEmpty, REPLACE_NULL } from './parts.ts';
 import { bySchema, fieldConverter, fieldSubject, kindOf, withFields } from './structs.ts';
-import { checkedTime, timeOf } from './timestamp-converter.ts';
+import { checkedTime, formatTime, timeOf } from './timestamp-converter.ts';
 
 const TARGETS = ['int8', 'int16', 'int32', 'int64', 'float32', 'float64', 'boolean', 'string'] as const;
 /** A type that the Cast transform can convert a value to. */
 type Target = (typeof TARGETS)[number];
 
+const BOOLEANS = new Map(Object.entries({ true: true, false: false, 1: true, 0: false }));
 const DATE = compileDatePattern('yyyy-MM-dd');
 const TIME = compileDatePattern("HH:mm:ss.SSS'Z'");
 const TIMESTAMP = [...DATE, 'T', ...TIME];
@@ -90,8 +92,9 @@ function castValue(data: Data, target: Target, subject: () => string): Value {
   const result = target === 'string' ? textOf(data, subject) : scalarOf(data, target);
   // Without a schema, a float is written as a double. So use the double that prints the same digits as the float.
   if (result !== undefined) return target === 'float32' && schema === undefined ? Number(floatText(result as number)) : result;
-  const found = typeof value === 'string' ? quoted(value) : kindOf(data);
-  const advice = typeof value === 'string' ? 'Correct the data, or choose another type in `spec`.' : 'Leave it out of `spec`.';
+  const isScalar = typeof value === 'string' || numberOf(value) !== undefined;
+  const found = isScalar ? quoted(String(numberOf(value) ?? value)) : kindOf(data);
+  const advice = isScalar ? 'Correct the data, or choose another type in `spec`.' : 'Leave it out of `spec`.';
   throw invalidRecord`The ${harmless(subject())} is ${found}, which cannot be cast to ${harmless(target)}. ${harmless(advice)}`;
 }
 
@@ -104,7 +107,7 @@ function textOf(data: Data, subject: () => string): string | undefined {
   const time = timeOf(data);
   if (time !== undefined) {
     const ms = checkedTime(time, subject);
-    return formatDate(schema?.name === LOGICAL.time ? TIME : ms % DAY_MS === 0 ? DATE : TIMESTAMP, ms);
+    return formatTime(schema?.name === LOGICAL.time ? TIME : ms % DAY_MS === 0 ? DATE : TIMESTAMP, { ms, nanos: 0 }, subject);
   }
   if (typeof value === 'number' && isFloating(data)) return schema?.type === 'float' ? floatText(value) : doubleText(value);
   if (typeof value !== 'object') return String(value);
@@ -112,20 +115,28 @@ function textOf(data: Data, subject: () => string): string | undefined {
   return value instanceof Decimal ? decimalText(value) : value instanceof Uint8Array ? toBase64(value) : undefined;
 }
 
-function scalarOf(data: Data, target: Exclude<Target, 'string'>): Value | undefined {
-  const { value } = data;
-  const isFloat = target === 'float32' || target === 'float64';
-  if (typeof value === 'string') {
-    if (target === 'boolean') return value.toLowerCase() === 'true';
-    return isFloat ? parseFloating(value, target === 'float32' ? 32 : 64) : parseInteger(value, BITS[target]);
-  }
-  const number = numberOf(value);
-  if (number === undefined) return undefined;
-  if (target === 'float32') return typeof number === 'number' ? Math.fround(number) : parseFloating(String(number), 32);
-  if (target === 'float64') return typeof number === 'number' ? number : Number(String(number));
-  const bits = target === 'boolean' ? 64 : BITS[target];
-  const integer = typeof value === 'number' && isFloating(data) ? truncated(value, bits) : wrapped(number, bits);
-  return target === 'boolean' ? integer !== 0 : integer;
+/** Returns undefined unless the target type holds the value. */
+function scalarOf({ value }: Data, target: Exclude<Target, 'string'>): Value | undefined {
+  const given = typeof value === 'string' ? value : numberOf(value);
+  if (given === undefined) return undefined;
+  if (target === 'boolean') return BOOLEANS.get(String(given).toLowerCase());
+  if (target === 'float32' || target === 'float64') return floatOf(given, target === 'float32' ? 32 : 64);
+  if (typeof given === 'string') return parseInteger(given, BITS[target]);
+  if (typeof given === 'number' && !Number.isInteger(given)) return undefined;
+  const whole = given instanceof Decimal ? given.withScale(0)?.unscaled : BigInt(given);
+  return isInteger(whole, BITS[target]) ? int64Of(whole as bigint) : undefined;
+}
+
+/** A float holds a number if it equals it, or prints the same digits, as it does for 0.1. */
+function floatOf(given: string | number | bigint | Decimal, bits: 32 | 64): number | undefined {
+  if (typeof given === 'number' && (bits === 64 || Object.is(Math.fround(given), given))) return given;
+  const text = String(given).trim();
+  const float = parseFloating(text, bits);
+  if (float === undefined || /NaN|Infinity/.test(text)) return float;
+  const exact = Decimal.parse(text.replace(/[fd]$/i, ''));
+  const isSame = (digits: string) => exact !== undefined && Decimal.parse(digits)?.compare(exact) === 0;
+  const isHeld = isSame(bits === 32 ? floatText(float) : String(float)) || isSame(float.toExponential(100));
+  return isHeld ? float : undefined;
 }
 
 function numberOf(value: Value): number | bigint | Decimal | undefined {

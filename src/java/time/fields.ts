@@ -13,13 +13,13 @@ export interface LocalDate {
 
 /** Returns days since 1970. `month` counts from 1, and 13 is the next January. */
 export function firstDay(year: number, month = 1): number {
-  return monthStart(year, month - 1, false);
+  return monthStart(year, month - 1);
 }
 
 export function localDate(day: number): LocalDate {
   let months = Math.floor((day * 12) / 365.2425) + 1970 * 12 + 1;
-  while (monthStart(0, months, false) > day) months--;
-  return { day, year: Math.floor(months / 12), month: modulo(months, 12) + 1, dayOfMonth: day - monthStart(0, months, false) + 1 };
+  while (monthStart(0, months) > day) months--;
+  return { day, year: Math.floor(months / 12), month: modulo(months, 12) + 1, dayOfMonth: day - monthStart(0, months) + 1 };
 }
 
 /**

@@ -51,7 +51,7 @@ export const calendarBoundsOf = byIdentity((calendar: WindowCalendar): WindowBou
   const advance = unitsOf(calendar.advance);
   const origin = calendar.advance.unit === 'week' ? FIRST_MONDAY : 0;
   const startOf = cached(CACHED_MIDNIGHTS, (unit: number) => {
-    const day = isMonthly ? monthStart(1970, unit, false) : unit;
+    const day = isMonthly ? monthStart(1970, unit) : unit;
     return Math.max(0, instantOf(zone, day * DAY_MS));
   });
   // Finds the last unit that starts at or before the time. The local date would be wrong if the clock is set back across midnight.

@@ -64,25 +64,33 @@ describe('a date', () => {
     ["yyyy-MM-dd'T'HH:mm:ss.SSSXXX", '2024-02-29T13:05:09.007Z', '2024-02-29T13:05:09.007Z'],
     ["EEEE, d MMM yy h 'o''clock' a z", '2024-02-29T12:00:00.000Z', "Thursday, 29 Feb 24 12 o'clock PM UTC"],
     ['YYYY-ww-u', '2024-12-30T00:00:00.000Z', '2025-01-1'],
-    ['yyyyMMdd', '1582-10-14T00:00:00.000Z', '15821004'],
+    ['yyyyMMdd', '1582-10-14T00:00:00.000Z', '15821014'],
+    ['YYYY-MM-dd', '2024-12-30T00:00:00.000Z', '2024-12-30'],
+    ['HH:mm:ss.SSSSSS', '1970-01-01T10:00:00.120Z', '10:00:00.120000'],
+    ['ss.S', '1970-01-01T00:00:01.007Z', '01.007'],
   ])('%s writes %s as %s, and reads it back', (pattern, time, text) => {
     expect(formatDate(compileDatePattern(pattern), Date.parse(time))).toBe(text);
-    expect(parseDate(compileDatePattern(pattern), text, NOW_MS)).toBe(Date.parse(time));
+    expect(parseDate(compileDatePattern(pattern), text, NOW_MS)?.ms).toBe(Date.parse(time));
   });
 
   test.each([
-    ['yyyy-MM-dd', '2024-02-30 and more', '2024-03-01'],
+    ['yyyy-MM-dd', '2024-02-30', undefined],
+    ['yyyy-MM-dd', '2024-02-03T23:00-05', undefined],
+    ['yyyy-MM-dd', '24-02-03', undefined],
+    ['HH:mm', '10:60', undefined],
+    ['EEE yyyy-MM-dd', 'Tue 2024-01-01', undefined],
+    ['ss.SSS', '01.5', '1970-01-01T00:00:01.500Z'],
     ['yyyy-MM-dd HH:mm Z', '2024-01-01 00:00 +0530', '2023-12-31T18:30Z'],
     ['yyyy-MM-dd z', '2024-01-01 PST', '2024-01-01T08:00Z'],
     ["yyyy.MM.dd G 'at' HH:mm:ss z", '2001.07.04 AD at 12:08:56 PDT', '2001-07-04T19:08:56Z'],
     ['GGGG yyyy', 'Anno Domini 2001', '2001-01-01'],
-    ['G yyyy', 'before christ 2001', '-002001-12-15'],
+    ['G yyyy', 'before christ 2001', '-002000-01-01'],
     ['yy-MM', '46-01', '2046-01-01'],
     ['yy-MM', '46-12', '1946-12-01'],
     ['yyyy-MM-dd', '2024/01/01', undefined],
     ['u', '8', undefined],
   ])('%s reads %s as %s', (pattern, text, time) => {
-    expect(parseDate(compileDatePattern(pattern), text, NOW_MS)).toBe(time && Date.parse(time));
+    expect(parseDate(compileDatePattern(pattern), text, NOW_MS)?.ms).toBe(time && Date.parse(time));
   });
 });
 

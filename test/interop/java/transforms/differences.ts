@@ -65,6 +65,33 @@ export const DIFFERENCES: readonly Difference[] = [
     explains: onlyJavaFails(/Cast/, /casting from STRUCT/, ({ data }) => data.schema?.type === 'struct' && data.schema.default != null),
   },
   {
+    row: 'Cast of a value that the new type cannot hold',
+    explains: (_, java, { failed = '' }) => 'result' in java && /', which cannot be cast to (?:int|float|boolean)/.test(failed),
+  },
+  {
+    row: 'Cast of the text `1` to `boolean`',
+    explains: ({ config, data }, java, ours) =>
+      /boolean/i.test(config['spec'] ?? '') &&
+      /"1"/.test(JSON.stringify(data, (_, part) => (typeof part === 'bigint' ? Number(part) : part))) &&
+      areEqualBut(java, ours, (part) => (typeof part === 'boolean' ? true : part)),
+  },
+  {
+    row: 'A date that does not exist',
+    explains: (_, java, { failed = '' }) => 'result' in java && /does not fit the pattern/.test(failed),
+  },
+  {
+    row: 'A date before 15 October 1582',
+    explains: (_, java, ours) =>
+      /before the year 1/.test(ours.failed ?? '') ||
+      areEqualBut(java, ours, (part) => (/^(?:0\d|1[0-5])\d\d-/.test(String(part)) ? '' : part)),
+  },
+  {
+    row: 'A time with digits beyond milliseconds',
+    explains: ({ config }, java, ours) =>
+      /fit into 64 bits/.test(ours.failed ?? '') ||
+      (/^(?:micro|nano)/.test(config['unix.precision'] ?? '') && 'result' in java && 'result' in ours),
+  },
+  {
     row: 'Cast of a text with a hexadecimal float',
     explains: (_, __, { failed = '' }) => /'0x1p3', which cannot be cast to float/.test(failed),
   },
