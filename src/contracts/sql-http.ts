@@ -110,18 +110,8 @@ export interface QueryWarning {
    * - ambiguous: PostgreSQL may give another answer for an expression. The message says how to write it clearly.
    * - dialect: a rule of ksqlDB or of streaming queries makes the result differ from PostgreSQL's. The message says how to avoid it.
    * - omitted-field: the query selects all fields, and a record has one that was not known when the query started.
-   * - change-events: the query reads a captured topic's events where it may mean the table's rows, or reads rows with less exact types.
    */
-  readonly kind:
-    | 'stopped'
-    | 'incomplete'
-    | 'skipped-rows'
-    | 'unknown-field'
-    | 'omitted-field'
-    | 'mixed-field'
-    | 'ambiguous'
-    | 'dialect'
-    | 'change-events';
+  readonly kind: 'stopped' | 'incomplete' | 'skipped-rows' | 'unknown-field' | 'omitted-field' | 'mixed-field' | 'ambiguous' | 'dialect';
   readonly message: string;
 }
 

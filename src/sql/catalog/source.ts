@@ -118,8 +118,13 @@ export function columnsIn({ columns }: Pick<Source, 'columns'>, role: SourceColu
 
 /** Returns the columns by which a row of the table's state can be looked up, each with its index in `columns`. */
 export function lookupColumnsOf(source: Source): (SourceColumn & { readonly at: number })[] {
+  if (source.isView) return uniqueColumnsIn(source);
+  return source.columns.map((column, at) => ({ ...column, at })).filter(({ role }) => role === 'key');
+}
+
+/** Returns the columns that `uniqueBy` names, each with its index in `columns`. */
+export function uniqueColumnsIn(source: Source): (SourceColumn & { readonly at: number })[] {
   const columns = source.columns.map((column, at) => ({ ...column, at }));
-  if (!source.isView) return columns.filter(({ role }) => role === 'key');
   return source.uniqueBy?.flatMap((name) => columns.find((column) => column.name === name) ?? []) ?? [];
 }
 

@@ -62,6 +62,11 @@ export class CallerTopics implements Topics, Authorizer {
     return Object.fromEntries(topics.map(({ name, topicId }) => [name, topicId]));
   }
 
+  async cleanupPolicyOf(name: string): Promise<string> {
+    const [topic] = await this.#cluster.site.client.admin.listTopics({ names: [name], signal: this.#signal });
+    return topic?.configs['cleanup.policy'] ?? 'delete';
+  }
+
   async create(topic: NewTopic): Promise<void> {
     const signal = this.#signal;
     if ((await this.describe(topic.name)) !== undefined) return;

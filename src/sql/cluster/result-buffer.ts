@@ -39,7 +39,7 @@ export class ResultBuffer {
     this.left = limit;
     this.#pushed = pushed;
     this.#slot = slot;
-    this.#readViewKey = pushed.view && keyReaderOf(pushed.view);
+    this.#readViewKey = pushed.view?.isView ? keyReaderOf(pushed.view) : undefined;
     this.#rowBytes = ROW_BYTES + VALUE_BYTES * pushed.columns.length;
   }
 
@@ -48,8 +48,10 @@ export class ResultBuffer {
   }
 
   /** Adds a result. A null row is a tombstone for a table, and is ignored for a stream. */
-  readonly add = (key: Key, row: Row | null): void => {
+  readonly add = (key: Key, row: Row | null, old: Row | null): void => {
     if (this.isSilent || this.left === 0 || (row === null && !this.isTable)) return;
+    // A delete event is followed by a tombstone, which finds no row.
+    if (row === null && this.#pushed.view?.capture !== undefined && old === null) return;
     try {
       // Rows beyond a full batch count against the query's memory limit, because one input record can produce any number of rows.
       if (this.#rows.length >= BATCH_ROWS) this.#slot.take(this.#rowBytes);
@@ -57,7 +59,7 @@ export class ResultBuffer {
       throw queryFailed('One record gives too many rows', error);
     }
     if (row === null) this.#tombstones = (this.#tombstones ?? new Set()).add(this.#rows.length);
-    this.#rows.push(row ?? this.#tombstoneOf(key));
+    this.#rows.push(row ?? this.#tombstoneOf(key, old));
     this.left--;
   };
 
@@ -69,8 +71,10 @@ export class ResultBuffer {
     return batch;
   }
 
-  #tombstoneOf(key: Key): Row {
-    const { columns, keyPlaces, window, boundPlaces } = this.#pushed;
+  #tombstoneOf(key: Key, old: Row | null): Row {
+    const { columns, keyPlaces, view, window, boundPlaces } = this.#pushed;
+    // A captured table's hidden key has only the texts of its values.
+    if (view?.capture !== undefined && old !== null) return old.map((value, at) => (keyPlaces.flat().includes(at) ? value : null));
     const row: Row = columns.map(() => null);
     const windowed = window && (key as Windowed<Value>);
     const inner = windowed ? windowed.key : (key as Value);

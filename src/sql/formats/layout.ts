@@ -54,8 +54,8 @@ export interface Guess {
   /** The GROUP BY names that were resolved as SELECT aliases, because no sampled record had a field of that name. */
   readonly aliases?: readonly string[];
   /**
-   * True if a view was planned while the topic was empty, and would have read rows if the topic had held change events. Such events then
-   * fail, because the view would take them for rows.
+   * True if the query was planned while the topic was empty, and is not written for change events. Such events then fail, because the
+   * query would take them for rows.
    */
   readonly refusesChangeEvents?: true;
 }

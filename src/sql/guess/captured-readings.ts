@@ -1,18 +1,15 @@
 /**
  * Chooses for each captured topic in FROM whether a query reads its change events, or the rows of its table.
  *
- * A view reads rows, except where it names a field that only the events have. A pull query reads events if it can be planned that way,
- * because it did so before rows could be read. Otherwise it follows the rule of views for all its topics, so that a name in a subquery is
- * never taken for a column of the outer query's rows.
+ * A query reads rows, except where it names a field that only the events have. A query whose result must be a stream reads events.
  */
 import type { QueryWarning } from '../../contracts/sql-http.ts';
 import { columnsIn, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError, suggestion, UnknownName } from '../errors.ts';
-import { BARE_NAMES } from '../formats/infer-columns.ts';
 import type { ColumnReference, Expression, FromItemOf, Query } from '../syntax/tree.ts';
 import { childrenOf, expressionsOf, queriesIn } from '../syntax/walk.ts';
 import { GUESSED_JSON } from '../types.ts';
-import { type CapturedTable, exampleColumnOf, hasColumn, missingKeyError } from './captured-table.ts';
+import { type CapturedTable, hasColumn, missingKeyError } from './captured-table.ts';
 import type { GuessedTopic } from './topic.ts';
 
 /** One use of a captured topic in FROM. A query that joins a topic with itself has two. */
@@ -28,16 +25,13 @@ interface TopicUse {
 /** The readings of one query's captured topics. They change while the query is planned, and only from an attempt that has failed. */
 export class CapturedReadings {
   readonly #query: Query;
-  readonly #names: ReadonlySet<string>;
   /** By the item's position in the text, and its topic. */
   readonly #uses = new Map<string, TopicUse>();
-  #prefersRows: boolean;
+  readonly #prefersRows: boolean;
 
-  /** `names` are all names in the query, in upper case. */
-  constructor(query: Query, names: ReadonlySet<string>, isView: boolean) {
+  constructor(query: Query, prefersRows: boolean) {
     this.#query = query;
-    this.#names = names;
-    this.#prefersRows = isView;
+    this.#prefersRows = prefersRows;
   }
 
   /** Returns the source that an item of FROM stands for at present. */
@@ -56,14 +50,7 @@ export class CapturedReadings {
 
   /** Changes the readings if that may fix the error of an attempt at planning, and returns whether it did. */
   revise(error: SqlError, attempt: () => unknown): boolean {
-    if (error instanceof UnknownName && error.struct !== undefined) return false;
-    const isColumnName = error instanceof UnknownName;
-    if (this.#prefersRows) return isColumnName && this.#switchToEvents(error, attempt);
-    // A column such as `source` is also a field of the events. Using it as a column gives another error than an unknown name.
-    const namesColumn = ({ table }: TopicUse) =>
-      isColumnName ? hasColumn(table, error.spelling) : [...this.#names].some((name) => table.sharedFields.has(name));
-    this.#prefersRows = [...this.#uses.values()].some(namesColumn);
-    return this.#prefersRows;
+    return error instanceof UnknownName && error.struct === undefined && this.#switchToEvents(error, attempt);
   }
 
   /** Adds advice to the error that has ended the planning, if it is about a name that the other reading of a topic has. */
@@ -75,8 +62,9 @@ export class CapturedReadings {
     for (const use of this.#uses.values()) {
       if (this.#readsRows(use)) continue;
       const { table, eventField } = use;
-      if (eventField !== undefined && hasColumn(table, name)) {
-        const advice = `The query reads the change events of ${table.source.topic}, because it names ${eventField}. Write after.${name}.`;
+      if (hasColumn(table, name)) {
+        const reason = eventField === undefined ? 'its result is a stream' : `it names ${eventField}`;
+        const advice = `The query reads the change events of ${table.source.topic}, because ${reason}. Write after.${name}.`;
         return new SqlError(`${error.message} ${advice}`, error.place);
       }
       const columns = columnsIn(table.source, 'value').map((column) => column.name);
@@ -99,17 +87,10 @@ export class CapturedReadings {
     const byMessage = new Map<string, QueryWarning>();
     for (const source of sources) {
       const table = this.#tableOf(source);
-      const warning = table && (source.capture === undefined ? this.#eventsWarning(table) : table.typeWarning);
+      const warning = source.capture && table?.typeWarning;
       if (warning !== undefined) byMessage.set(warning.message, warning);
     }
     return [...byMessage.values()];
-  }
-
-  /** Warns if nothing in the query shows that it means the events, as with `SELECT *` and `SELECT COUNT(*)`. */
-  #eventsWarning(table: CapturedTable): QueryWarning | undefined {
-    if (!table.hasKey || [...table.eventFields, BARE_NAMES.key].some((name) => this.#names.has(name))) return undefined;
-    const advice = `To read the current rows, name one of their columns, as in WHERE ${exampleColumnOf(table)} IS NOT NULL.`;
-    return { kind: 'change-events', message: `This query reads the change events of ${table.source.topic}. ${advice}` };
   }
 
   #tableOf({ topic, statement }: Source): CapturedTable | undefined {

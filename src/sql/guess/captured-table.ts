@@ -32,8 +32,6 @@ export interface CapturedTable {
   readonly source: Source;
   /** The names of the event's fields that are not also columns of the rows, in upper case. */
   readonly eventFields: ReadonlySet<string>;
-  /** The names that are both fields of the events and columns of the rows, in upper case. */
-  readonly sharedFields: ReadonlySet<string>;
   /** False if the table has no primary key, so that its rows cannot be kept. */
   readonly hasKey: boolean;
   /** Set if the format of the events has lost some of the table's types. */
@@ -86,7 +84,6 @@ export async function findCapturedTable(
   return {
     source: capture.hasSchema ? await withTextMarks(source, guess, values, registry, signal) : source,
     eventFields: new Set(fieldNames.filter((name) => !columnNames.has(name))),
-    sharedFields: new Set(fieldNames.filter((name) => columnNames.has(name))),
     hasKey: inferred.key.columns.length > 0,
     typeWarning: typeWarningOf(topic, events),
   };
@@ -98,7 +95,7 @@ export function hasColumn({ source }: CapturedTable, name: string): boolean {
 }
 
 /** Returns the column that advice about the table uses as its example. If it can, it takes one that is never null. */
-export function exampleColumnOf({ source }: CapturedTable): string {
+function exampleColumnOf({ source }: CapturedTable): string {
   const columns = columnsIn(source, 'value');
   const { name, spelling = name } = columns.find((column) => column.name === source.uniqueBy?.[0]) ?? (columns[0] as SourceColumn);
   return /^[A-Za-z_]\w*$/.test(spelling) ? spelling : `"${spelling.replaceAll('"', '""')}"`;
@@ -121,8 +118,8 @@ export function describeCapturedTable(table: CapturedTable): string {
   const columns = columnsIn(source, 'value').map(({ name, type }) => `${name} ${(heldTime(type) ?? type).kind}`);
   const key = source.uniqueBy === undefined ? '' : ` The primary key is ${source.uniqueBy.join(', ')}.`;
   return (
-    `${source.topic} holds change events. A materialized view reads the current rows of their table, and so does a pull query that ` +
-    `names one of its columns: ${columns.join(', ')}.${key}`
+    `${source.topic} holds change events. A query that names none of their fields reads the current rows of their table, ` +
+    `with the columns: ${columns.join(', ')}.${key}`
   );
 }
 
@@ -260,7 +257,7 @@ function markedType(type: ScalarType, sampled: readonly string[]): ScalarType {
 }
 
 function typeWarningOf(topic: string, { format, capture, fields, defaulted = [] }: SampledEvents): QueryWarning | undefined {
-  const warning = (message: string): QueryWarning => ({ kind: 'change-events', message: `The change events of ${topic} ${message}` });
+  const warning = (message: string): QueryWarning => ({ kind: 'ambiguous', message: `The change events of ${topic} ${message}` });
   if (format.name === 'PROTOBUF')
     return warning('are Protobuf, so most dates and times are plain numbers, and a null may be 0 or empty. Avro and JSON keep them.');
   if (defaulted.length > 0)

@@ -66,7 +66,7 @@ export class FieldNotes {
     if (this.#hasTruncatingExpression && !ofPlan.some(({ message }) => message === TRUNCATED_TIME.message)) warnings.push(TRUNCATED_TIME);
     if (this.#truncated.length > 0)
       warnings.push({
-        kind: 'change-events',
+        kind: 'ambiguous',
         message: `The query drops the digits beyond milliseconds in ${fieldListText(this.#truncated)}.`,
       });
     if (this.#hidden.length > 0) {

@@ -21,10 +21,8 @@ const EVENT_FIELDS = ['BEFORE', 'AFTER', 'OP'];
 export interface GuessOptions {
   /** For CREATE OR REPLACE, the source as the old query read it. Its columns keep their positions and types, for the query's state. */
   readonly earlier?: Source | undefined;
-  /** True if the statement can read change events as the rows of their table. */
-  readonly mayReadRows?: boolean;
-  /** True for the query of a materialized view. */
-  readonly isView?: boolean;
+  /** False if the statement reads a topic that holds a table as the stream of that table's changes. */
+  readonly prefersRows: boolean;
 }
 
 /** What the sample of a topic has shown. */
@@ -33,7 +31,8 @@ interface SampleFindings {
   readonly captured: CapturedTable | undefined;
   /** See `Guess.refusesChangeEvents`. */
   readonly refusesChangeEvents: boolean;
-  readonly isFromView: boolean;
+  /** True if a materialized view has written the topic, and the statement reads it as that view's rows. */
+  readonly isViewTable: boolean;
 }
 
 /**
@@ -42,16 +41,15 @@ interface SampleFindings {
  */
 export class GuessedTopic {
   readonly name: string;
-  /** The table whose change events the topic holds, if it does and the statement can read them as rows. */
+  /** The table whose change events the topic holds, if it does. */
   readonly captured: CapturedTable | undefined;
-  /** True if a materialized view has written the topic, so that its records are changes of rows. */
-  readonly isFromView: boolean;
   /** If true, the topic gets a key column even if no sampled record has a key. Set when the query names the key. */
   isKeyNamed = false;
   /** Whether the latest search stopped before the end of the topic. */
   isSearchCut = false;
   readonly #inferred: InferredTopic;
   readonly #refusesChangeEvents: boolean;
+  readonly #isViewTable: boolean;
   readonly #usage: NameUsage;
   readonly #topics: Topics;
   readonly #earlier: Source | undefined;
@@ -61,22 +59,24 @@ export class GuessedTopic {
 
   /** Samples the topic and infers its columns. */
   static async open(topic: string, usage: NameUsage, { topics, signal }: StatementContext, options: GuessOptions): Promise<GuessedTopic> {
-    const { earlier, mayReadRows = false, isView = false } = options;
+    const { earlier, prefersRows } = options;
     const records = await topics.sample(topic);
     const sample = { topic, keys: records.map(({ key }) => key), values: records.map(({ value }) => value) };
     const inferred = await inferTopic(sample, topics.registry, signal, usage.names);
-    const captured = mayReadRows ? await findCapturedTable(sample, inferred, usage, topics.registry, signal) : undefined;
+    const captured = await findCapturedTable(sample, inferred, usage, topics.registry, signal);
     const isEmpty = sample.values.every((value) => value === null);
-    const refusesChangeEvents = isView && isEmpty && captured === undefined && !EVENT_FIELDS.some((name) => usage.names.has(name));
-    const isFromView = records.some(({ headers = [] }) => writerIn(headers) !== undefined);
-    return new GuessedTopic({ inferred, captured, refusesChangeEvents, isFromView }, usage, topics, earlier);
+    const meansEvents = EVENT_FIELDS.some((name) => usage.names.has(name)) || (usage.hasStar && !prefersRows);
+    const refusesChangeEvents = isEmpty && captured === undefined && !meansEvents;
+    const isFromView = !isEmpty && records.every(({ key, headers = [] }) => key !== null && writerIn(headers) !== undefined);
+    const isViewTable = isFromView && prefersRows && earlier?.kind !== 'STREAM';
+    return new GuessedTopic({ inferred, captured, refusesChangeEvents, isViewTable }, usage, topics, earlier);
   }
 
   private constructor(findings: SampleFindings, usage: NameUsage, topics: Topics, earlier: Source | undefined) {
     const { inferred } = findings;
     this.name = inferred.value.topic;
     this.captured = findings.captured;
-    this.isFromView = findings.isFromView;
+    this.#isViewTable = findings.isViewTable;
     this.#inferred = inferred;
     this.#refusesChangeEvents = findings.refusesChangeEvents;
     this.#usage = usage;
@@ -128,8 +128,16 @@ export class GuessedTopic {
     this.refresh();
   }
 
-  /** Returns the stream that the topic stands for. */
+  /** Returns the stream that the topic stands for, or the table if a view has written it. */
   source(name: string): Source {
+    const stream = this.#stream(name);
+    if (!this.#isViewTable) return stream;
+    const values = columnsIn(stream, 'value');
+    const key: SourceColumn = { name: keyNameBeside(values), type: STRING, role: 'key', isHidden: true };
+    return { ...stream, kind: 'TABLE', columns: [key, ...values], key: { format: { name: 'KAFKA' }, isWrapped: false } };
+  }
+
+  #stream(name: string): Source {
     const { key, value, survey } = this.#inferred;
     const { names, whole, hasStar, groupedAliases } = this.#usage;
     const earlier = this.#earlier;

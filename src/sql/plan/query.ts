@@ -1,6 +1,6 @@
 /** Plans a whole streaming query: a persistent one, whose result is stored, or a push query. */
 
-import { firstColumnOf, isReserved, type KeyWindow, lookupColumnsOf, type Source, type SourceColumn } from '../catalog/source.ts';
+import { firstColumnOf, isReserved, type KeyWindow, type Source, type SourceColumn, uniqueColumnsIn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import type { Checked, Dialect } from '../expressions/checked.ts';
 import type { Expression, Query } from '../syntax/tree.ts';
@@ -107,7 +107,7 @@ export interface PushQueryPlan {
   readonly columns: readonly Column[];
   /** For each key column, the indexes of the result columns that show it. A deleted row is sent with values in only these columns. */
   readonly keyPlaces: readonly (readonly number[])[];
-  /** Set if the rows are those of a view with key columns. `keyPlaces` is then about those columns, and not about its hidden key. */
+  /** Set if the rows are those of a view or a captured table with key columns. `keyPlaces` is then about those, and not the hidden key. */
   readonly view: Source | undefined;
   /** True for an aggregate without GROUP BY. */
   readonly isKeyConstant: boolean;
@@ -127,7 +127,7 @@ export function planPushQuery(query: Query, dialect: Dialect, resolve: Resolve):
   return {
     root: { kind: 'project', input: input.step, items: items.map(({ checked }) => checked) },
     columns: items.map(({ name, checked }) => ({ name, type: checked.type })),
-    keyPlaces: view === undefined ? keyPlaces : lookupColumnsOf(view).map(({ at }) => placesOfColumn(firstColumnOf(view) + at)),
+    keyPlaces: view === undefined ? keyPlaces : uniqueColumnsIn(view).map(({ at }) => placesOfColumn(firstColumnOf(view) + at)),
     view,
     isKeyConstant: input.key.length === 1 && input.key[0]?.isImplicit === true,
     boundPlaces: { start: placesOf('WINDOWSTART'), end: placesOf('WINDOWEND') },
@@ -135,8 +135,8 @@ export function planPushQuery(query: Query, dialect: Dialect, resolve: Resolve):
   };
 }
 
-/** Returns the view with key columns that the step reads, if the step at most filters its rows. */
+/** Returns the view or the captured table with key columns that the step reads, if the step at most filters its rows. */
 function filteredViewOf(step: Step): Source | undefined {
   if (step.kind === 'filter') return filteredViewOf(step.input);
-  return step.kind === 'source' && step.source.isView && step.source.uniqueBy !== undefined ? step.source : undefined;
+  return step.kind === 'source' && step.source.uniqueBy !== undefined ? step.source : undefined;
 }

@@ -93,7 +93,7 @@ export function sourceRelation(
  */
 function keyBytesOf(source: Source): string | undefined {
   const [column, other] = columnsIn(source, 'key');
-  if (column === undefined || other !== undefined || source.window !== undefined) return undefined;
+  if (column === undefined || other !== undefined || source.window !== undefined || source.capture !== undefined) return undefined;
   const format = source.key.format.name;
   const { kind } = column.type;
   if (kind === 'JSON') return undefined;

@@ -55,6 +55,8 @@ export interface Topics {
   offsetRanges?(topic: string): Promise<readonly { readonly from: number; readonly to: number }[]>;
   /** Returns the topics' ids by their names. Undefined in a test case, whose topics have none. */
   idsOf?(topics: readonly string[]): Promise<Record<string, string>>;
+  /** Returns the topic's own `cleanup.policy`, or else `delete`. Undefined in a test case. */
+  cleanupPolicyOf?(topic: string): Promise<string>;
   /** Returns some committed records of a topic. */
   sample(topic: string): Promise<readonly SampledRecord[]>;
   /** Yields the committed records of a topic in batches, oldest first. */

@@ -49,7 +49,8 @@ export async function prepare(
 ): Promise<PreparedPersistentQuery> {
   const properties = new Properties(statement.properties, PROPERTIES[statement.kind]);
   const replaced = statement.kind === 'createAs' ? context.catalog.creatorOf(statement.target.name)?.plan : undefined;
-  const resolution = await resolveQuery(statement.query, context, { isPull: false, replaced });
+  const givesStream = statement.kind === 'insertSelect' || statement.sourceKind === 'STREAM';
+  const resolution = await resolveQuery(statement.query, context, { isPull: false, givesStream, replaced });
   const { dialect } = resolution;
   const planned = withFractionMarks(await planCompatibly(replaced, resolution), resolution);
   const isWhole = (source: Source) => isReadFromStart(source, context.settings);

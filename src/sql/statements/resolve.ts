@@ -27,6 +27,7 @@ import { fromItemsOf, queriesIn } from '../syntax/walk.ts';
 import type { StatementContext } from './context.ts';
 import { queryDialectOf, sourcesReadBy } from './dialect.ts';
 import { dialectWarnings } from './dialect-warnings.ts';
+import { checkHasAllRows } from './history.ts';
 import { fetchVisibleCatalog, requireOn } from './refusals.ts';
 import { findShadowedTopic, shadowedTopicError } from './shadowing.ts';
 
@@ -37,8 +38,8 @@ const MAX_NAMES = 100;
 
 export interface ResolveOptions {
   readonly isPull: boolean;
-  /** True for the query of a materialized view, which reads a captured topic as the rows of its table. See `guess/captured-readings.ts`. */
-  readonly isView?: boolean;
+  /** True if the result must be a stream. The query then reads a captured topic's events. See `guess/captured-readings.ts`. */
+  readonly givesStream?: boolean;
   /** The plan that OR REPLACE replaces. */
   readonly replaced?: Plan | undefined;
 }
@@ -62,16 +63,16 @@ export interface ResolvedQuery {
 
 /** Resolves the sources and the dialect of a query, and checks that the caller may read each topic. */
 export async function resolveQuery(given: Query, context: StatementContext, options: ResolveOptions): Promise<ResolvedQuery> {
-  const { isPull, isView = false, replaced } = options;
+  const { isPull, givesStream = false, replaced } = options;
+  const prefersRows = !givesStream;
   const query = withFieldDots(given);
   const usage = analyzeUsage(query);
   const guesses = new Map<string, GuessedTopic>();
-  const readings = new CapturedReadings(query, usage.names, isView);
+  const readings = new CapturedReadings(query, prefersRows);
   const resolve = await createResolver(query, context, async (topic) => {
     const earlier =
       replaced && sourcesOf(replaced.root).find((source) => source.topic === topic && source.statement === '' && !source.capture);
-    const guess =
-      guesses.get(topic) ?? (await GuessedTopic.open(topic, usage, context, { earlier, mayReadRows: isPull || isView, isView }));
+    const guess = guesses.get(topic) ?? (await GuessedTopic.open(topic, usage, context, { earlier, prefersRows }));
     guesses.set(topic, guess);
     return (item) => readings.sourceOf(item, guess);
   });
@@ -90,25 +91,20 @@ export async function resolveQuery(given: Query, context: StatementContext, opti
       const fail = () => Promise.reject(readings.explain(error));
       return other === undefined ? fail() : planIn(other).catch(fail);
     });
-    if (hasCapturedTopic) readings.checkKeys(sourcesReadBy(query, resolve));
+    const tables = hasCapturedTopic ? [...sourcesReadBy(query, resolve)].filter(({ capture }) => capture !== undefined) : [];
+    readings.checkKeys(tables);
+    for (const topic of new Set(tables.map((table) => table.topic))) await checkHasAllRows(topic, context);
     return result;
   };
   const integers = () => new NumberTypeAnalysis(query, checked, [...sourcesReadBy(query, resolve)]);
   const warnings = () => {
     const sources = [...sourcesReadBy(query, resolve)];
-    const ofViewTopics = topics.filter(({ isFromView }) => isFromView).map(viewTopicWarning);
-    const ofSources = [...readings.warnings(sources), ...ofViewTopics, ...mixedFieldWarnings(sources, usage.names)];
+    const ofSources = [...readings.warnings(sources), ...mixedFieldWarnings(sources, usage.names)];
     const isSearchCut = topics.some((topic) => topic.isSearchCut);
     if (dialect.name === 'ksqldb') return [...ofSources, ...dialectWarnings(checked, sources, context.settings)];
     return [...ofSources, ...ambiguityWarnings(query, checked, integers(), isSearchCut)];
   };
   return { query, dialect, resolve, planned, warnings, integers };
-}
-
-/** Warns of a view's topic that is read without its view, as happens after DROP MATERIALIZED VIEW. */
-function viewTopicWarning({ name }: GuessedTopic): QueryWarning {
-  const message = `This query reads the topic ${name}, and not the view that wrote it. Each update of a row is a record of its own there.`;
-  return { kind: 'change-events', message };
 }
 
 /**
@@ -189,7 +185,7 @@ export async function resolveUndeclaredSource(
 ): Promise<{ readonly source: Source; readonly captured?: CapturedTable | undefined }> {
   const found = await findTopicOrBuiltIn(item, context);
   if (typeof found !== 'string') return { source: found };
-  const topic = await GuessedTopic.open(found, NO_USAGE, context, { mayReadRows: true });
+  const topic = await GuessedTopic.open(found, NO_USAGE, context, { prefersRows: false });
   return { source: topic.source(item.name), captured: topic.captured };
 }
 

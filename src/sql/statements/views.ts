@@ -36,7 +36,7 @@ export interface PreparedView {
 export async function prepareView(statement: CreateView, given: StatementContext, right: 'describe' | 'write'): Promise<PreparedView> {
   const context = { ...given, settings: { ...given.settings, [DIALECT]: 'postgresql' } };
   const properties = new Properties(statement.properties, PROPERTIES.createView);
-  const { planned, warnings } = await withOutermostScope(statement.query, context, { isPull: false, isView: true }, (query, scope) => ({
+  const { planned, warnings } = await withOutermostScope(statement.query, context, { isPull: false }, (query, scope) => ({
     planned: planView(query, scope, quietRuntimeOf(context)),
     warnings: scope.warnings(),
   }));

@@ -20,6 +20,9 @@ export interface BuildOptions {
   readonly onFailure?: Policies['onFailure'];
   /** Collects the ways in which records differ from the schemas that the planner inferred from sample records. */
   readonly notes?: FieldNotes | undefined;
-  /** Called with each result of a plan that has no sink topic, such as a push query's. A null row is a tombstone. */
-  readonly emit?: ((key: Key, row: Row | null) => void) | undefined;
+  /**
+   * Called with each result of a plan that has no sink topic, such as a push query's. A null row is a tombstone. `old` is the row that
+   * it replaces, if the result is a table and the plan reads a captured one.
+   */
+  readonly emit?: ((key: Key, row: Row | null, old: Row | null) => void) | undefined;
 }

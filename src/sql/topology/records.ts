@@ -115,7 +115,7 @@ export class RowDecoder {
         ? openReader(layout, registry, signal, used)
         : openGuessedReader(layout, registry, signal, used, { guess, listener, misfit });
     };
-    const isKeyUnused = guess !== undefined && needed?.includes(firstColumnOf(source)) === false;
+    const isKeyUnused = guess !== undefined && source.kind === 'STREAM' && needed?.includes(firstColumnOf(source)) === false;
     const key = isKeyUnused ? NO_KEY : await readerOf('key', undefined);
     const anyValue = await readerOf('value', columns);
     const value = guess?.refusesChangeEvents ? withoutChangeEvents(anyValue) : anyValue;

@@ -5,6 +5,7 @@ import { UnskippableError } from '../../streams/task/policy.ts';
 import type { Item } from '../../streams/topology/item.ts';
 import type { Output, Step as TaskStep } from '../../streams/topology/node.ts';
 import { columnsIn } from '../catalog/source.ts';
+import { kindOf, sourcesOf } from '../plan/steps.ts';
 import type { Row, Value } from '../types.ts';
 import type { BuildContext } from './context.ts';
 import { openEncoder } from './encoder.ts';
@@ -21,8 +22,10 @@ export async function buildSink(
 ): Promise<void> {
   const { sink, timestamp: time } = plan;
   if (sink === undefined) {
-    const process = ({ key, value, kind }: Item) => void (kind === 'expiry' || emit?.(key as Key, value as Row | null));
-    if (emit !== undefined) graph.add({ kind: 'emit', parents: [node], create: () => ({ process }) });
+    const process = ({ key, value, old, kind }: Item) =>
+      void (kind === 'expiry' || emit?.(key as Key, value as Row | null, old as Row | null));
+    const usesOld = kindOf(plan.root) === 'TABLE' && sourcesOf(plan.root).some(({ capture }) => capture !== undefined);
+    if (emit !== undefined) graph.add({ kind: 'emit', parents: [node], usesOld, create: () => ({ process }) });
     return;
   }
   const { topic } = sink;

@@ -65,10 +65,11 @@ export async function buildSource(building: BuildContext, step: SourceStep, { re
     if (misfits.has(item)) failures.report(misfits.get(item));
     return item;
   };
-  if (source.guess !== undefined) return { flow: addStreamNode(building, { graph, node, keys }, 'decode', reportMisfit) };
-  if (!isTable) return { flow: { graph, node, keys } };
+  const records =
+    source.guess === undefined ? { graph, node, keys } : addStreamNode(building, { graph, node, keys }, 'decode', reportMisfit);
+  if (!isTable) return { flow: records };
   const values = paddingCodec(firstColumnOf(source) + source.columns.length);
-  const placed = byKey({ graph, node, keys }, name, {
+  const placed = byKey(records, name, {
     keys: source.window ? windowedKeys(computedKeys) : computedKeys,
     values,
     needsKey: true,

@@ -77,7 +77,7 @@ test('a view that was created on the empty topic fails each event', async () => 
   await shop.apply('CREATE MATERIALIZED VIEW v AS SELECT n FROM docs;');
   put(world, 'c', '1', '{"_id": 1,"n": 1}');
   await shop.settle();
-  expect([await shop.text('SELECT * FROM v'), shop.failures[0]]).toEqual(['', expect.stringContaining('CREATE OR REPLACE')]);
+  expect([await shop.text('SELECT * FROM v'), shop.failures[0]]).toEqual(['', expect.stringContaining('was empty')]);
 });
 
 test('a view is refused if no sampled document has a field that it names', async () => {

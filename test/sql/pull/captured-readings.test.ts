@@ -28,7 +28,7 @@ beforeAll(async () => {
 });
 
 /** Plans a query as a view does, and returns the sources that it reads. */
-async function sourcesOf(sql: string, from = world, options: ResolveOptions = { isPull: false, isView: true }): Promise<Source[]> {
+async function sourcesOf(sql: string, from = world, options: ResolveOptions = { isPull: false }): Promise<Source[]> {
   const given = (new Session().parse(`${sql};`) as StatementOf<'query'>).query;
   const { query, resolve, planned } = await resolveQuery(given, from.context, options);
   await planned((_, dialect) =>
@@ -40,10 +40,12 @@ async function sourcesOf(sql: string, from = world, options: ResolveOptions = { 
 test.each([
   ["SELECT after.country FROM customers WHERE op = 'u'", 'NO'],
   ['SELECT count(op) FROM orders', '5'],
-  ['SELECT count(DISTINCT ROWKEY) FROM orders', '4'],
+  ['SELECT count(DISTINCT ROWKEY) FROM orders', '3'],
+  ['SELECT count(*) FROM orders', '3'],
+  ['SELECT count(1) FROM (SELECT * FROM orders) o', '3'],
   ['SELECT max(source.db) FROM orders', 'shop'],
   ['SELECT count(id) FROM orders', '3'],
-  ['SELECT * FROM orders WHERE id IS NOT NULL ORDER BY 1', '1 1, 7 1, 8 2'],
+  ['SELECT * FROM orders ORDER BY 1', '1 1, 7 1, 8 2'],
   ['SELECT c.country, count(*) FROM orders o JOIN customers c ON c.id = o.customer_id GROUP BY 1 ORDER BY 1', 'NO 2, PE 1'],
   ['SELECT country FROM orders JOIN customers USING (id)', 'NO'],
   ['SELECT id FROM customers WHERE id IN (SELECT id FROM orders)', '1'],
@@ -56,17 +58,9 @@ test.each([
   ['SELECT c.country, e.op FROM customers c JOIN customers e ON e.after.id = c.id WHERE c.id = 1 ORDER BY 2', 'NO c, NO u'],
   ["SELECT id FROM customers WHERE id IN (SELECT after.customer_id FROM orders WHERE op = 'c') ORDER BY 1", '1, 2'],
   ['SELECT after.line FROM log', 'a'],
-  ['SELECT count(*) FROM log', '1'],
+  ['SELECT count(op) FROM log', '1'],
 ])('a pull query: %s', async (sql, text) => {
   expect(await answer(world, sql)).toEqual({ text, failed: 0, failure: undefined, warnings: [] });
-});
-
-test('a pull query that could mean either reads events, and its warning says how to read rows', async () => {
-  const { text, warnings } = await answer(world, 'SELECT count(*) FROM orders');
-  expect([text, warnings]).toEqual(['5', [expect.stringContaining('reads the change events of orders')]]);
-  const condition = /as in (WHERE .*)\.$/.exec(warnings[0]!)?.[1];
-  expect(await answer(world, `SELECT count(*) FROM orders ${condition}`)).toMatchObject({ text: '3', warnings: [] });
-  expect((await world.plan('SELECT * FROM orders')).columns.map(({ name }) => name)).toContain('AFTER');
 });
 
 test('a topic that is read as rows is not searched for fields', async () => {
@@ -78,6 +72,7 @@ test('a topic that is read as rows is not searched for fields', async () => {
 
 test.each([
   ['SELECT op, country FROM customers', /change events of customers, because it names op\. Write after\.country\./],
+  ['SELECT count(*) FROM log', /have no keys/],
   ['SELECT countri FROM customers', /Did you mean COUNTRY\?/],
   ['SELECT line FROM log', /have no keys.*primary key.*write after\.line\./],
 ])('a pull query and a view are refused: %s', async (sql, message) => {
@@ -100,8 +95,10 @@ test.each([
   expect((await sourcesOf(sql)).map(({ kind }) => kind).join(' ')).toBe(kinds);
 });
 
-test('other streaming queries read events', async () => {
-  expect(await sourcesOf('SELECT id FROM orders', world, { isPull: false })).toMatchObject([{ kind: 'STREAM' }]);
+test('a query whose result is a stream reads events', async () => {
+  const options = { isPull: false, givesStream: true };
+  expect(await sourcesOf('SELECT * FROM orders', world, options)).toMatchObject([{ kind: 'STREAM' }]);
+  await expect(sourcesOf('SELECT id FROM orders', world, options)).rejects.toThrow('because its result is a stream. Write after.id.');
 });
 
 test('the table is plain JSON, which older workers refuse', async () => {
@@ -110,7 +107,7 @@ test('the table is plain JSON, which older workers refuse', async () => {
   expect(isOfFirstFormat(source)).toBe(false);
 });
 
-test.each(['SELECT id FROM late', 'SELECT count(*) FROM late'])('a view of an empty topic fails on change events: %s', async (sql) => {
+test.each(['SELECT id FROM late', 'SELECT count(*) FROM late'])('a query of an empty topic fails on change events: %s', async (sql) => {
   const late = new World();
   const table = await capture(late, 'late', { id: 'int32' });
   const [early] = await sourcesOf(sql, late);
@@ -119,7 +116,7 @@ test.each(['SELECT id FROM late', 'SELECT count(*) FROM late'])('a view of an em
   const [event, plain] = late.logs.get('late')![0]!.splice(0);
   const open = (source?: Source) => RowDecoder.open(source!, undefined, late.context.topics.registry, late.context.signal);
   const decoder = await open(early);
-  expect(() => decoder.decode(event!, 0)).toThrow(/CREATE OR REPLACE MATERIALIZED VIEW/);
+  expect(() => decoder.decode(event!, 0)).toThrow('Start the query again');
   expect(decoder.decode(plain!, 0).row).not.toBeNull();
   // Follows the advice.
   await table.insert({ id: 1 });

@@ -62,11 +62,15 @@ it('stops a view whose input was created again, until the view is replaced', () 
     { topics: [{ name: 'events', partitions: 1 }] },
   ));
 
-it("warns of a query that reads a dropped view's topic", () =>
-  withSite(async (site) => {
-    const results = await site.ksql(`${TOTALS} DROP MATERIALIZED VIEW totals; CREATE MATERIALIZED VIEW v AS SELECT total FROM totals;`);
-    expect(results.at(-2).commandStatus.message).toBe('Dropped the view TOTALS. Its topic TOTALS remains.');
-    expect(results.at(-1).warnings).toMatchObject([{ message: expect.stringContaining('and not the view that wrote it') }]);
+it("reads a dropped view's topic as its last rows", () =>
+  withWorkers(1, async (workers) => {
+    await workers.run(`${TOTALS} INSERT INTO orders VALUES (1, 'ada', 1); DELETE FROM orders WHERE id = 2;`);
+    await sleep(3_000);
+    const { message } = await workers.run('DROP MATERIALIZED VIEW totals;');
+    expect(message).toBe('Dropped the view TOTALS. Its topic TOTALS remains.');
+    await workers.run('CREATE MATERIALIZED VIEW v AS SELECT sum(total) FROM totals;');
+    expect(await workers.rows('SELECT * FROM totals;')).toEqual([[6, 'ada']]);
+    expect(await workers.rows('SELECT * FROM v;')).toEqual([[6]]);
   }));
 
 it('keeps nulls and digits in each format with a schema, for the views that read the topic', () =>

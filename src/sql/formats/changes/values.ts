@@ -21,8 +21,8 @@ const NO_DOCUMENT =
   'It is an update without the document. That is harmless if the document was deleted before the connector read the update. ' +
   "Otherwise set the connector's capture.mode to change_streams_update_full, and run `flotilla connect resync`.";
 const PLANNED_TOO_EARLY =
-  'It is a change event, but its topic was empty when the view was created, so the view does not know the columns of the table. ' +
-  'Run CREATE OR REPLACE MATERIALIZED VIEW with the same query.';
+  'It is a change event, but its topic was empty when the query began, so the query does not know the columns of the table. ' +
+  'Start the query again, or use a materialized view, which finds the columns by itself.';
 
 /** Opens the reader for the value columns of a captured table. `needed` has the positions of those that are used. */
 export function changeValueReader(
@@ -49,7 +49,7 @@ export function changeValueReader(
 }
 
 /**
- * Wraps the value reader of a view that was planned while its topic was empty, so that change events fail instead of giving rows of nulls.
+ * Wraps the value reader of a query that was planned while its topic was empty, so that change events fail instead of giving nulls.
  * The first record that is no change event ends the checks, so that other topics do not pay for them.
  */
 export function withoutChangeEvents({ load, read }: Reader): Reader {
