@@ -39,7 +39,7 @@ import { upgradePinRecords } from './pins.ts';
 import { controllersRecords } from './quorum-members.ts';
 import { replicationFactorRecords } from './replication-factor.ts';
 import { securityRecords } from './security.ts';
-import { growTopicRecords } from './topics.ts';
+import { growTopicRecords, withMovedKeys } from './topics.ts';
 import type { Operation } from './types.ts';
 
 /** What a decision needs besides the image. */
@@ -55,7 +55,7 @@ export interface OperationInput {
   readonly validateTopicConfig: (configs: ReadonlyMap<string, string>) => void;
   /** The latest configuration of the metadata log, committed or not. */
   readonly configuration: Configuration;
-  /** The current time in milliseconds since the epoch. For display only. */
+  /** The current time in milliseconds since the epoch. */
   readonly atMs: number;
 }
 
@@ -71,8 +71,10 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
   if (operation.type === 'raiseFeatureLevel') return raiseFeatureLevel(image, operation.level, input);
   checkLevel(image, operation.type === 'changeSecurity' ? SECURITY_LEVEL : OPERATIONS_LEVEL);
   switch (operation.type) {
-    case 'growTopic':
-      return growTopicRecords(image, operation, { seed: input.seed, limitsOf: reportedLimits(image, input.reports) });
+    case 'growTopic': {
+      const added = growTopicRecords(image, operation, { seed: input.seed, limitsOf: reportedLimits(image, input.reports) });
+      return withMovedKeys(image, operation, added, input.atMs);
+    }
     case 'setReplicationFactor':
       return replicationFactorRecords(image, operation, input);
     case 'changeBrokerState':
@@ -100,8 +102,10 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
       return metricsSubscriptionRecords(image, operation);
     case 'placeTopic':
       return checkRoom(image, input.reports, placeTopicRecords(image, operation, input.validateTopicConfig));
-    case 'placePartitions':
-      return checkRoom(image, input.reports, placePartitionsRecords(image, operation));
+    case 'placePartitions': {
+      const added = checkRoom(image, input.reports, placePartitionsRecords(image, operation));
+      return withMovedKeys(image, operation, added, input.atMs);
+    }
     case 'changeSecurity':
       for (const change of operation.changes) checkLevel(image, levelOfRecord(change));
       return securityRecords(image.security, operation, image.featureLevel >= TEAMS_LEVEL);

@@ -1,4 +1,5 @@
 /** Operations on topics. These are functions of the newest image, which the runtime runs on the leading controller. */
+
 import { must } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { byMachine, onOneMachine } from '../base/failure-domains.ts';
@@ -6,6 +7,7 @@ import { many } from '../base/format-value.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
 import { isInternal } from '../base/internal-topics.ts';
 import { leaderRacksOf } from '../base/leader-racks.ts';
+import { SAFE_DEFAULTS_LEVEL } from '../metadata/feature-levels.ts';
 import { acceptsReplicas, type BrokerRegistration, type MetadataImage, type TopicImage } from '../metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
 import { type PlacementBroker, placeReplicas } from './planner/new-replicas.ts';
@@ -77,6 +79,23 @@ export function growTopicRecords(
   const replicas = replicationFactorOf(topic);
   const placement = placePartitions(image, { name: topic.name, partitions: partitions - present, replicas, configs: topic.configs }, input);
   return [{ type: 'addPartitions', topicId: topic.topicId, ...placement }];
+}
+
+/**
+ * Adds the time of a topic's growth to the records that make it grow. With `force`, the operator accepts that keys have moved, also in an
+ * earlier growth, and the time is forgotten.
+ */
+export function withMovedKeys(
+  image: MetadataImage,
+  { topic: name, topicId, force }: { readonly topic: string; readonly topicId?: TopicId | undefined; readonly force?: boolean },
+  growth: MetadataRecord[],
+  nowMs: number,
+): MetadataRecord[] {
+  if (image.featureLevel < SAFE_DEFAULTS_LEVEL) return growth;
+  const topic = findTopic(image, { name, topicId });
+  const isUnchanged = force ? topic.keysMovedAtMs === undefined : growth.length === 0;
+  if (isUnchanged) return growth;
+  return [...growth, { type: 'keysMoved', topicId: topic.topicId, atMs: force ? 0 : Math.ceil(nowMs) }];
 }
 
 /** Returns the highest replica count among the topic's partitions, using the target if a partition has one. */

@@ -248,6 +248,11 @@ class ImageBuilder {
         this.#topics = this.#topics.with(record.topicId, { ...topic, source });
         return;
       }
+      case 'keysMoved': {
+        const { keysMovedAtMs, ...topic } = this.#topic(record.topicId);
+        this.#topics = this.#topics.with(record.topicId, record.atMs === 0 ? topic : { ...topic, keysMovedAtMs: record.atMs });
+        return;
+      }
       case 'topicMirror':
         this.#topics = this.#topics.with(record.topicId, { ...this.#topic(record.topicId), mirror: record.mirror });
         if (!record.mirror.promotion?.isAtCut) this.#linkCuts = withoutTopicCut(this.#linkCuts, record.topicId);

@@ -22,7 +22,7 @@
  *         and from format 12: u8 kind, [restart], [backup], as in restarts.ts
  *     from format 6: the lagging replicas, as in lagging.ts
  *     from format 10: its source, as in restores.ts
- *     from format 11: its mirror, as in links.ts
+ *     from format 11: u8 flags (1 a mirror, and from format 13: 2 moved keys), [its mirror, as in links.ts], [varint keysMovedAtMs]
  *     from format 12: its pinned partitions and the reasons for its moves, as in placements.ts
  *   from format 3:
  *     u8 hasControllers, [replicas wanted, voters, others], encoded as in the records setControllers and controllerMembers
@@ -119,6 +119,9 @@ const TIERS_FORMAT = 10;
 const MIGRATION_FORMAT = 11;
 const BALANCER_FORMAT = 12;
 const SAFE_DEFAULTS_FORMAT = 13;
+
+const HAS_MIRROR = 1;
+const HAS_MOVED_KEYS = 2;
 
 /** The estimated cost of encoding one partition, in the units of base/effort.ts. It decides how often the encoder yields to other work. */
 const PARTITION_EFFORT = 10;
@@ -301,8 +304,10 @@ function* writeTopic(w: ByteWriter, topic: TopicImage, format: number, effort: E
   if (format < TIERS_FORMAT) return;
   writeSourceOfTopic(w, topic.source);
   if (format < MIGRATION_FORMAT) return;
-  w.u8(topic.mirror === undefined ? 0 : 1);
-  if (topic.mirror !== undefined) writeMirror(w, topic.mirror);
+  const { mirror, keysMovedAtMs } = topic;
+  w.u8((mirror === undefined ? 0 : HAS_MIRROR) | (keysMovedAtMs === undefined ? 0 : HAS_MOVED_KEYS));
+  if (mirror !== undefined) writeMirror(w, mirror);
+  if (keysMovedAtMs !== undefined) w.varint(keysMovedAtMs);
   if (format >= BALANCER_FORMAT) writePlacements(w, topic.partitions);
 }
 
@@ -381,8 +386,10 @@ function readTopic(r: ByteReader, format: number): TopicImage {
   const topic = { topicId, name, configs, partitions: format >= KAFKA_PARITY_FORMAT ? readLagging(r, partitions) : partitions };
   const source = format >= TIERS_FORMAT ? readSourceOfTopic(r) : undefined;
   const restored = source === undefined ? topic : { ...topic, source };
-  const mirrored = format >= MIGRATION_FORMAT && r.u8() === 1 ? { ...restored, mirror: readMirror(r) } : restored;
-  return format >= BALANCER_FORMAT ? { ...mirrored, partitions: readPlacements(r, mirrored.partitions) } : mirrored;
+  const flags = format >= MIGRATION_FORMAT ? r.u8() : 0;
+  const mirrored = flags & HAS_MIRROR ? { ...restored, mirror: readMirror(r) } : restored;
+  const grown = flags & HAS_MOVED_KEYS ? { ...mirrored, keysMovedAtMs: r.varint() } : mirrored;
+  return format >= BALANCER_FORMAT ? { ...grown, partitions: readPlacements(r, grown.partitions) } : grown;
 }
 
 function readPartition(r: ByteReader, partition: number, disks: readonly Disk[], format: number): PartitionImage {

@@ -66,8 +66,9 @@ export const MIGRATION_LEVEL = 16;
  */
 export const BALANCER_LEVEL = 17;
 /**
- * From this level on, the coordinator decides where a new queue starts, queues remember which jobs were discarded, and a topic can be
- * restored without its queues. Adds record 82, image format 13, and the queues' change and section 70.
+ * From this level on, the coordinator decides where a new queue starts, queues remember which jobs were discarded, a topic can be
+ * restored without its queues, and topics remember when they grew. Adds records 82 and 83, image format 13, and the queues' change and
+ * section 70.
  */
 export const SAFE_DEFAULTS_LEVEL = 18;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */

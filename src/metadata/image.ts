@@ -147,6 +147,11 @@ export interface TopicImage {
   readonly configs: ReadonlyMap<string, string>;
   /** The topic's partitions, indexed by partition number. */
   readonly partitions: readonly PartitionImage[];
+  /**
+   * When the topic last gained partitions, in milliseconds since the epoch. The key of an older record may belong to another partition now.
+   * Not set if the operator has accepted that, with `force`.
+   */
+  readonly keysMovedAtMs?: number;
   /** Set if the topic was restored from a backup. */
   readonly source?: TopicSource;
   /** Set if the topic is or was a mirror: a copy of a topic in another cluster, kept up to date by a link. */

@@ -16,7 +16,7 @@
  *
  * The flags 64 and 128 are set from feature level 17, and a record that has one of them has version 1.
  *
- * In a checkpoint, each topic ends with u8 hasMirror, [mirror]. The image ends with varint links, and each by its name.
+ * A checkpoint ends with varint links, and each by its name.
  */
 import type { TopicId } from '../base/ids.ts';
 import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';

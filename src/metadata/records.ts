@@ -59,6 +59,8 @@
  *                              many more replicas as soon as there are brokers for them.
  *   64    restorePartition     From feature level 17. See restarts.ts.
  *   67 and 68                  From feature level 17: the consistent cuts of links (see link-cuts.ts)
+ *   82    withoutQueues        From feature level 18. See restores.ts.
+ *   83    keysMoved            uuid topicId, varint atMs. From feature level 18. Sets the topic's `keysMovedAtMs`, or clears it with 0.
  *
  * `replicas` is: varint count, for each: varint replicaId, varint brokerId, uuid directoryId.
  *
@@ -147,6 +149,7 @@ export type MetadataRecord =
   | RecoverPartitionRecord
   | RestartPartitionRecord
   | RestorePartitionRecord
+  | { readonly type: 'keysMoved'; readonly topicId: TopicId; readonly atMs: number }
   | { readonly type: 'owedReplicas'; readonly topicId: TopicId; readonly count: number }
   | TopicSourceRecord
   | RestoresRecord
@@ -383,6 +386,11 @@ const bodies: BodyCodecs<MetadataRecord> = {
     number: 19,
     write: (w, r) => writePlacement(w.uuid(r.topicId), r),
     read: (r) => ({ type: 'addPartitions', topicId: r.uuid() as TopicId, ...readPlacement(r) }),
+  },
+  keysMoved: {
+    number: 83,
+    write: (w, r) => w.uuid(r.topicId).varint(r.atMs),
+    read: (r) => ({ type: 'keysMoved', topicId: r.uuid() as TopicId, atMs: r.varint() }),
   },
   setTargets: { number: 20, write: writeTargets, read: readTargets },
   setControllers: {

@@ -1,6 +1,6 @@
 import { type DescMessage, fromBinary, type Message, toBinary } from '@bufbuild/protobuf';
 import type { GenMessage } from '@bufbuild/protobuf/codegenv2';
-import { lengthOf } from '../base/bytes.ts';
+import { lengthOf, viewOf } from '../base/bytes.ts';
 import { transientBytes } from '../base/slab.ts';
 import { FetchResponseSchema, ProduceRequestSchema, ProduceResponseSchema } from '../gen/flotilla/v1/data_pb.ts';
 import { type PeerFrame, PeerFrameSchema } from '../gen/flotilla/v1/raft_pb.ts';
@@ -33,6 +33,7 @@ const PAYLOAD_TAG = (1 << 3) | 2;
 const CHECKSUM_TAG = (2 << 3) | 5;
 /** The checksum's tag and its four bytes. */
 const CHECKSUM_BYTES = 5;
+const LITTLE_ENDIAN = true;
 
 /** Returns the cached codec of a message type. */
 export function codecFor(schema: DescMessage): MessageCodec {
@@ -67,7 +68,7 @@ const peerFrameCodec: MessageCodec = {
     const length = lengthOf(parts);
     const prefix = transientBytes(CHECKSUM_BYTES + 1 + varintSize(length));
     prefix[0] = CHECKSUM_TAG;
-    for (let at = 1; at < CHECKSUM_BYTES; at++) prefix[at] = checksum >>> (8 * (at - 1));
+    viewOf(prefix).setUint32(1, checksum, LITTLE_ENDIAN);
     prefix[CHECKSUM_BYTES] = PAYLOAD_TAG;
     writeVarint(prefix, CHECKSUM_BYTES + 1, length);
     return new MessageParts(parts.length === 1 ? [prefix, parts[0] as Uint8Array] : [prefix, ...parts]).asBuffer();
@@ -75,8 +76,7 @@ const peerFrameCodec: MessageCodec = {
   deserialize(bytes) {
     const payload = bytes[0] === CHECKSUM_TAG ? lastField(bytes, CHECKSUM_BYTES) : undefined;
     if (payload === undefined) return fromBinary(PeerFrameSchema, plain(bytes));
-    let checksum = 0;
-    for (let at = CHECKSUM_BYTES - 1; at > 0; at--) checksum = checksum * 0x100 + (bytes[at] as number);
+    const checksum = viewOf(bytes).getUint32(1, LITTLE_ENDIAN);
     const frame: PeerFrame = { $typeName: 'flotilla.v1.PeerFrame', payload, checksum };
     return frame;
   },

@@ -32,7 +32,24 @@ const deletedAgain: readonly MetadataRecord[] = [{ type: 'setTombstone', tombsto
 
 const withoutQueues: readonly MetadataRecord[] = [{ type: 'withoutQueues', topicId: idOf('1') }];
 
+const keysMoved: readonly MetadataRecord[] = [{ type: 'keysMoved', topicId: idOf('1'), atMs: 1_800_000_000_000 }];
+
 export const restoreFormats: readonly Format[] = [
+  {
+    name: 'metadata-keys-moved-v0',
+    write: () => encodeRecords(metadataCodec, keysMoved),
+    read: (bytes) => decodeRecords(metadataCodec, bytes),
+    says: keysMoved,
+    uncovered: 'all',
+  },
+  {
+    name: 'metadata-image-keys-moved-v13',
+    write: () =>
+      encodeImage(applyRecords(emptyImage, 1, [{ type: 'featureLevel', level: 18 }, ...records.slice(2, 4), ...keysMoved]).image),
+    read: (bytes) => decodeImage(bytes).topics.get(idOf('1'))?.keysMovedAtMs,
+    says: 1_800_000_000_000,
+    uncovered: 'all',
+  },
   {
     name: 'metadata-without-queues-v0',
     write: () => encodeRecords(metadataCodec, withoutQueues),

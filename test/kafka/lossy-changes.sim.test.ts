@@ -98,3 +98,40 @@ describe('a compacted topic', () => {
     expect((await world.settle(admin.describeTopic(name))).partitions).toHaveLength(4);
   });
 });
+
+describe('a topic that has grown', () => {
+  const compact = { set: { 'cleanup.policy': 'compact' } };
+
+  /** Returns a topic with one record from before its growth, and one from after it. */
+  async function grownTopic(options = {}): Promise<string> {
+    const name = await createTopic({}, 2);
+    await world.settle(world.client.send(name, { partition: 1, key: 'alice', value: 'an old address' }));
+    await world.settle(world.client.admin.createPartitions(name, 3, options));
+    await world.settle(world.client.send(name, { partition: 2, key: 'alice', value: null }));
+    return name;
+  }
+
+  test('is compacted only once its records from before that are gone', async () => {
+    const { admin } = world.client;
+    const name = await grownTopic();
+    await world.refused(admin.alterTopicConfigs(name, compact), 'INVALID_CONFIG', /from before it gained partitions/);
+    expect(await replace(ResourceType.topic, name, compact.set)).toMatchObject({ errorCode: 40 });
+    await world.refused(admin.alterBrokerConfigs('cluster', { set: { 'log.cleanup.policy': 'compact' } }), 'INVALID_CONFIG', /gained/);
+    await world.settle(admin.alterTopicConfigs(name, { set: { 'retention.ms': '-1' } }));
+
+    await world.settle(admin.deleteRecords([{ topic: name, partition: 1, before: 'end' }]));
+    expect(await world.settle(admin.alterTopicConfigs(name, compact))).toMatchObject(compact.set);
+  });
+
+  test('is compacted if the growth was forced, then or later', async () => {
+    const { admin } = world.client;
+    const forced = await grownTopic({ force: true });
+    expect(await world.settle(admin.alterTopicConfigs(forced, compact))).toMatchObject(compact.set);
+
+    const name = await grownTopic();
+    await world.settle(admin.createPartitions(name, 3));
+    await world.refused(admin.alterTopicConfigs(name, compact), 'INVALID_CONFIG', /--partitions 3 --force/);
+    await world.settle(admin.createPartitions(name, 3, { force: true }));
+    expect(await world.settle(admin.alterTopicConfigs(name, compact))).toMatchObject(compact.set);
+  });
+});

@@ -1,22 +1,17 @@
 /** The member count and lag of the consumer groups that this broker coordinates. */
 import type { TopicId } from '../../base/ids.ts';
-import { lagOf, type UnreadRecords, unreadAt } from '../../base/lag.ts';
+import { lagOf, type UnreadRecords } from '../../base/lag.ts';
 import { countSkipped, gapsOf } from '../../base/skipped-offsets.ts';
-import { withTimeout } from '../../base/timeout.ts';
 import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
 import { type Group, sizeOf } from '../../coordinator/group/state/image.ts';
 import { numberOf, topicOf } from '../../coordinator/group/state/partition-key.ts';
-import { BROKER } from '../../security/principal.ts';
 import { consumedBy, doneBeyond } from '../coordinators/groups/operations/group-positions.ts';
 import { toListedGroup } from '../coordinators/groups/operations/groups.ts';
-import { imageOfTopic } from '../coordinators/topic.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import { MAX_TIMED_OFFSETS, type PartitionOffset, recordTimes } from '../operations/health/survey.ts';
-import type { ClusterContext } from '../operations/other-brokers.ts';
+import type { PartitionOffset } from '../operations/health/survey.ts';
 
 /** The number of groups per broker that get their own metrics: those with members first, and then by name. The rest are only counted. */
 export const MAX_GROUPS = 200;
-const OWN_CALLER = { principal: BROKER, host: '', clientId: '', listener: '' };
 
 export interface GroupProgress {
   readonly group: string;
@@ -77,28 +72,4 @@ export async function progressOfGroups(
     const lagMs = lag > 0 && times.length === 0 ? undefined : times.reduce((most, time) => Math.max(most, nowMs - time), 0);
     return { group: group.groupId, members: sizeOf(group), lag, lagMs };
   });
-}
-
-/** Looks up what follows each position, on the local replica if there is one, and otherwise at the leader. */
-export async function findUnread<Position extends PartitionOffset>(
-  { broker, others }: ClusterContext,
-  positions: readonly Position[],
-  timeoutMs: number,
-): Promise<Map<Position, UnreadRecords>> {
-  const { metadata, partitions, config, environment } = broker;
-  const byBroker = Map.groupBy(positions, ({ topic, partition }) => {
-    const image = imageOfTopic(metadata.image, topic);
-    return image && partitions.get(image.topicId, partition) ? config.nodeId : image?.partitions[partition]?.leader;
-  });
-  const answers = Array.from(byBroker, async ([brokerId, all]) => {
-    if (brokerId === undefined) return [];
-    const asked = all.slice(0, MAX_TIMED_OFFSETS);
-    const ask = (signal: AbortSignal) =>
-      brokerId === config.nodeId
-        ? recordTimes(broker, asked, true, { caller: OWN_CALLER, signal })
-        : others.recordTimes(brokerId, asked, { signal, timeoutMs });
-    const columns = await withTimeout(environment, timeoutMs, undefined, "the groups' unread records", ask).catch(() => undefined);
-    return columns === undefined ? [] : asked.map((position, at) => [position, unreadAt(columns, at)] as const);
-  });
-  return new Map((await Promise.all(answers)).flat());
 }

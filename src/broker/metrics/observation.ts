@@ -24,9 +24,10 @@ import { storeReport } from '../operations/health/store.ts';
 import { tiersOf } from '../operations/health/tiers.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import { fetchHighWatermarks } from '../operations/topics/describe-topic.ts';
+import { findUnread } from '../operations/topics/unread-records.ts';
 import type { QueueHost } from '../queues/host.ts';
 import type { ClientSeries } from './clients/client-metrics.ts';
-import { findUnread, type GroupProgress, progressOfGroups } from './groups.ts';
+import { type GroupProgress, progressOfGroups } from './groups.ts';
 import { type ObservedLinks, observeLinks } from './observed-links.ts';
 import { countReplicas, type ReplicaCounts } from './replication.ts';
 
@@ -106,7 +107,7 @@ export async function observe(sources: MetricSources): Promise<ObservedComponent
   const progress = await progressOfGroups(context, groups, {
     here: (topicId, partition) => partitions.get(topicId, partition)?.highWatermark,
     elsewhere: (topicId) => fetchEndOffsets(sources, topicId),
-    unread: (positions) => findUnread({ broker: context, others: sources.others }, positions, ENDS_TIMEOUT_MS),
+    unread: (positions) => findUnread({ broker: context, others: sources.others }, positions, 'nearest', ENDS_TIMEOUT_MS),
   });
   const logBytes = new Map<string, number>();
   let fetchedPartitions = 0;

@@ -49,7 +49,8 @@ export class AppendTimes {
     // time, because this clock may be the wrong one.
     const isAhead = newestMs > nowMs + CLOCK_JUMP_MS && Math.abs(nowMs - oldestMs) < CLOCK_JUMP_MS;
     if (!isUncovered && !isAhead) return;
-    // The new list builds on the committed one, and replaces any that is not committed yet. So its last mark begins at the committed end.
+    // Each entry holds the whole list, and replaces a list that is not committed yet. The new mark therefore starts at the committed end of
+    // the log, so that it also covers the batches of a mark that it replaces. Marks of deleted records are left out.
     const kept = appendTimes.filter((_, at) => (appendTimes[at + 1]?.offset ?? Number.POSITIVE_INFINITY) > log.logStartOffset);
     const timeMs = Math.ceil(nowMs + stepMs(kept, nowMs, retentionMs));
     const payload = encodeAppendTimes(withMark(kept, { offset: log.nextOffset, timeMs }));

@@ -24,7 +24,8 @@ export interface TopicChangeOptions extends ChangeOptions {
 export interface CreatePartitionsOptions extends TopicChangeOptions {
   /**
    * Lets a compacted topic grow although it has records. If a key then goes to another partition, neither its new values nor its tombstone
-   * remove its old value. So use this only if the producers choose each record's partition themselves. Default: false.
+   * remove its old value. So use this only if the producers choose each record's partition themselves. It also lets a topic that has grown
+   * become compacted, even if the number of partitions stays the same. Default: false.
    */
   readonly force?: boolean | undefined;
 }

@@ -16,7 +16,7 @@ export function withChecksums(transport: Pick<PeerTransport, 'send'>, { crc32 }:
     let checksum = 0;
     for (let at = 0; at < parts.length; at++) {
       const part = parts[at] as Uint8Array;
-      // Every second part of a Raft frame is a large payload, because the entry's header comes before each.
+      // The codec gives each payload of PART_BYTES or more a part of its own, after the part that ends with the entry's header.
       const isPayload = lane === 'raft' && at % 2 === 1;
       checksum = crc32(isPayload ? part.subarray(0, UNCOVERED_HEAD_BYTES) : part, checksum);
     }

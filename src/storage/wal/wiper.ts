@@ -22,7 +22,7 @@ export interface WalWiperOptions {
   readonly files: WalFiles;
   /** False while the disk lacks the room to write segments or another file. */
   readonly hasRoom: () => boolean;
-  /** Begins the next step that leads to the retirement of the oldest file, unless one is under way. */
+  /** Works towards freeing the oldest file for reuse. That takes several steps, so the wipe calls it until the file is free. */
   readonly retireOldest: () => Promise<void>;
   /** Called when {@link WalWiper.isDue} has become true. */
   readonly due: () => void;

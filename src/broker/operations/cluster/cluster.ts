@@ -17,6 +17,7 @@ import type { BrokerContext } from '../context.ts';
 import { type ControllerContext, controllerFor, decide } from '../decisions.ts';
 import type { ClusterContext } from '../other-brokers.ts';
 import { refuseCompactedGrowth } from '../topics/compacted-growth.ts';
+import { refuseLateCompaction } from '../topics/late-compaction.ts';
 import { guardCreation, guardGrowth } from '../topics/topic-guard.ts';
 import { hasLeaders, nameOf, partitionCount, refuseHiddenCollision, targetOf } from '../topics/topics.ts';
 
@@ -152,6 +153,11 @@ export async function operate(
     const { name, partitions, configs } = operation;
     refuseHiddenCollision(context.broker, call.caller, name);
     guardCreation(context.broker, call, { name, partitions: partitions.length, configs: new Map(Object.entries(configs)), ...options });
+  }
+  if (operation.type === 'alterBrokerConfigs') {
+    const { brokerId = 'cluster', set, remove } = operation;
+    const change = { owner: brokerId, set: new Map(Object.entries(set)), remove } as const;
+    await refuseLateCompaction(context, call, context.broker.metadata.image.topics.values(), change);
   }
   const partitions = addedPartitions(context.broker, operation);
   if (operation.type === 'growTopic' || operation.type === 'placePartitions') {

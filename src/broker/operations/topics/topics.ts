@@ -10,10 +10,13 @@ import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadat
 import type { Target } from '../../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../../access/caller.ts';
 import { validateTopicConfig } from '../../config/topic-config.ts';
+import { imageOfTopic } from '../../coordinators/topic.ts';
 import { until } from '../../time/image-wait.ts';
 import type { Call } from '../call.ts';
 import type { BrokerContext } from '../context.ts';
 import { type ControllerContext, decide } from '../decisions.ts';
+import type { ClusterContext } from '../other-brokers.ts';
+import { refuseLateCompaction } from './late-compaction.ts';
 import { guardCreation, guardDeletion, guardSettings } from './topic-guard.ts';
 
 export interface CreatedTopic {
@@ -91,16 +94,18 @@ export async function deleteTopic(
 
 /**
  * Resolves with all of the topic's overrides, once the change is in effect on this broker. Other brokers follow the same log.
- * @throws The errors of Controller.alterTopicConfigs, UnseenDecisionError.
+ * @throws The errors of refuseLateCompaction and Controller.alterTopicConfigs, UnseenDecisionError.
  */
 export async function alterTopicConfigs(
-  context: ControllerContext,
+  context: ControllerContext & ClusterContext,
   call: Call,
   change: AlterTopicConfigs,
 ): Promise<{ readonly configs: ReadonlyMap<string, string>; readonly index: number }> {
-  const { authorizer } = context.broker;
+  const { authorizer, metadata } = context.broker;
   authorizer.require(call.caller, 'alter-topic-configs', change.name);
   guardSettings(context.broker, call, change);
+  const topic = imageOfTopic(metadata.image, change.name);
+  if (topic !== undefined) await refuseLateCompaction(context, call, [topic], { ...change, owner: 'topic' });
   const changed = await decide(context, call, {
     what: `changing topic ${change.name}`,
     send: (controller, signal) => controller.alterTopicConfigs(change, signal),

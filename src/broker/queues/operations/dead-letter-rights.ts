@@ -157,7 +157,8 @@ function cachedGainer(context: Context, route: DeadLetterRoute, among: Candidate
   const { security } = context.metadata.image;
   const known = gainers.get(security) ?? new Map<string, string | undefined>();
   const key = `${among} ${route.source} ${route.target} ${route.groupId}`;
-  if (!known.has(key)) gainers.set(security, known.set(key, findGainer(context, route, among)));
+  if (!known.has(key)) known.set(key, findGainer(context, route, among));
+  gainers.set(security, known);
   return known.get(key);
 }
 

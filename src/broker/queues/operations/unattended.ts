@@ -87,19 +87,10 @@ export class UnattendedQueues {
       if (queues === undefined || !isCurrent || partition.isMirror) continue;
       const expired = broker.config.queues.expiresUnfinished ? [] : awaitingJobs(partition);
       const extended = partition.partition === 0 ? [...queues.groups, ...expired] : [];
-      const steps = [
-        ...extended.map(
-          ([groupId, queue]) =>
-            () =>
-              this.#extend(partition, groupId, queue, signal),
-        ),
-        ...expired.map((queue) => () => this.#resume(partition, ...queue, signal)),
-      ];
-      for (const step of steps) {
-        await step().catch((error: unknown) => {
-          broker.log.info('queue.check-failed', { topic: partition.topic, reason: failureOf(broker, error).message });
-        });
-      }
+      const logFailure = (error: unknown) =>
+        broker.log.info('queue.check-failed', { topic: partition.topic, reason: failureOf(broker, error).message });
+      for (const [groupId, queue] of extended) await this.#extend(partition, groupId, queue, signal).catch(logFailure);
+      for (const [groupId, position] of expired) await this.#resume(partition, groupId, position, signal).catch(logFailure);
     }
   }
 

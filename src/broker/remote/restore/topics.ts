@@ -1,8 +1,10 @@
 /** Builds the metadata records that create restored topics. Each function must be given the controller's newest image. */
+
 import { byMachine } from '../../../base/failure-domains.ts';
 import { isInternal, isWorkersOwn } from '../../../base/internal-topics.ts';
 import { type LimitsOf, placePartitions, replicationFactorOf } from '../../../controller/topics.ts';
 import { applyRecords } from '../../../metadata/apply.ts';
+import { SAFE_DEFAULTS_LEVEL } from '../../../metadata/feature-levels.ts';
 import { acceptsReplicas, type MetadataImage, type TopicImage } from '../../../metadata/image.ts';
 import type { MetadataRecord } from '../../../metadata/records.ts';
 import type { Restore, TopicFolder } from '../../../metadata/restores.ts';
@@ -37,10 +39,13 @@ export function topicRecords(
   const wanted = { name, partitions, replicas: replicasFor(image, stored), configs: stored.configs };
   const placement = placePartitions(image, wanted, { seed: Number.parseInt(topicId.slice(0, 8), 16), limitsOf });
   const source = { origin, clusterId, backupId, atMs, firstProducerId, topicId: stored.topicId, name: stored.name, partitions, folders };
-  return [
+  const records: MetadataRecord[] = [
     { type: 'createTopic', topicId, name, configs: stored.configs, ...placement },
     { type: 'topicSource', topicId, source },
   ];
+  if (stored.keysMovedAtMs !== undefined && image.featureLevel >= SAFE_DEFAULTS_LEVEL)
+    records.push({ type: 'keysMoved', topicId, atMs: stored.keysMovedAtMs });
+  return records;
 }
 
 /** Creates the next few topics of a cluster's backup. Returns no records once the image has them all. */
