@@ -116,7 +116,7 @@ describe('a topic that has grown', () => {
     const name = await grownTopic();
     await world.refused(admin.alterTopicConfigs(name, compact), 'INVALID_CONFIG', /from before it gained partitions/);
     expect(await replace(ResourceType.topic, name, compact.set)).toMatchObject({ errorCode: 40 });
-    await world.refused(admin.alterBrokerConfigs('cluster', { set: { 'log.cleanup.policy': 'compact' } }), 'INVALID_CONFIG', /gained/);
+    await world.refused(admin.alterBrokerConfigs(undefined, { set: { 'log.cleanup.policy': 'compact' } }), 'INVALID_CONFIG', /gained/);
     await world.settle(admin.alterTopicConfigs(name, { set: { 'retention.ms': '-1' } }));
 
     await world.settle(admin.deleteRecords([{ topic: name, partition: 1, before: 'end' }]));
