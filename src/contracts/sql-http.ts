@@ -108,10 +108,9 @@ export interface QueryWarning {
    * - unknown-field: the query names a field that no record has had so far.
    * - mixed-field: the query names a field whose values have several types, and so sort as text.
    * - ambiguous: PostgreSQL may give another answer for an expression. The message says how to write it clearly.
-   * - dialect: a rule of ksqlDB or of streaming queries makes the result differ from PostgreSQL's. The message says how to avoid it.
    * - omitted-field: the query selects all fields, and a record has one that was not known when the query started.
    */
-  readonly kind: 'stopped' | 'incomplete' | 'skipped-rows' | 'unknown-field' | 'omitted-field' | 'mixed-field' | 'ambiguous' | 'dialect';
+  readonly kind: 'stopped' | 'incomplete' | 'skipped-rows' | 'unknown-field' | 'omitted-field' | 'mixed-field' | 'ambiguous';
   readonly message: string;
 }
 

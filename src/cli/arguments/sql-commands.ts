@@ -25,7 +25,7 @@ export function defineSql(program: Command, choose: Choose): void {
         'flotilla sql',
         "flotilla sql -e 'SELECT * FROM orders LIMIT 5' --format csv",
         'flotilla sql -f streams.sql -f tables.sql --define partitions=6',
-        "flotilla sql -e 'SELECT * FROM orders EMIT CHANGES' --set auto.offset.reset=earliest --json",
+        "flotilla sql -e 'SELECT * FROM orders EMIT CHANGES' --set auto.offset.reset=latest --json",
       ),
     )
     .allowExcessArguments()

@@ -5,8 +5,8 @@ export const HELP = `A statement ends with a semicolon, and may have several lin
   SHOW TOPICS;  SHOW STREAMS;  SHOW TABLES;  SHOW QUERIES;  SHOW FUNCTIONS;
   DESCRIBE orders;                       Shows the columns
   SELECT * FROM orders LIMIT 5;          Reads what is there, and ends
-  SELECT * FROM orders EMIT CHANGES;     Follows new records until Ctrl-C
-  SET 'auto.offset.reset' = 'earliest';  Makes EMIT CHANGES read old ones too
+  SELECT * FROM orders EMIT CHANGES;     Reads all records, and new ones until Ctrl-C
+  SET 'auto.offset.reset' = 'latest';    Makes EMIT CHANGES read only new ones
   CREATE TABLE spent AS                  Keeps a result up to date
     SELECT customer, SUM(total) AS total FROM orders GROUP BY customer;
 

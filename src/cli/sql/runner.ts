@@ -3,7 +3,6 @@ import { FlotillaError } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
 import { explained, type Place, SqlError } from '../../sql/errors.ts';
 import type { Session as SqlSession } from '../../sql/statements/session.ts';
-import { OFFSET_RESET } from '../../sql/statements/settings.ts';
 import { PSQL_ADVICE } from '../../sql/syntax/syntax-errors.ts';
 import { pathOf } from '../access/profiles.ts';
 import { SQL_FORMATS } from '../arguments/sql-values.ts';
@@ -73,9 +72,9 @@ export class Runner {
   #query(sql: string, isPrint: boolean, signal: AbortSignal): Promise<void> {
     const { settings } = this.#session;
     const events = this.#api.query({ sql, properties: settings, ...this.#carried }, isPrint, signal);
-    const readsAll = isPrint ? /\bFROM\s+BEGINNING\b/i.test(sql) : settings[OFFSET_RESET] === 'earliest';
-    const way = isPrint ? 'put FROM BEGINNING after the topic.' : `first run: SET '${OFFSET_RESET}' = 'earliest';`;
-    return showQuery(events, this.#display, readsAll ? '' : `To read from the beginning, ${way}`, signal);
+    const skipsRecords = isPrint && !/\bFROM\s+BEGINNING\b/i.test(sql);
+    const advice = skipsRecords ? 'To read from the beginning, put FROM BEGINNING after the topic.' : '';
+    return showQuery(events, this.#display, advice, signal);
   }
 
   async #execute(ksql: string, hasDeadline: boolean, signal: AbortSignal): Promise<void> {

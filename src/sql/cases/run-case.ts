@@ -18,7 +18,7 @@ import { isCatalogStatement, prepareChange } from '../statements/change.ts';
 import type { StatementContext } from '../statements/context.ts';
 import { insertValues } from '../statements/insert.ts';
 import { Session } from '../statements/session.ts';
-import { SETTINGS, withSetting } from '../statements/settings.ts';
+import { DIALECT, SETTINGS, withSetting } from '../statements/settings.ts';
 import { finishBuild } from '../statements/views.ts';
 import { splitScript } from '../syntax/parser.ts';
 import type { Statement } from '../syntax/tree.ts';
@@ -104,6 +104,8 @@ class CaseRun {
 
   async prepare({ topics, properties, statements }: Case): Promise<void> {
     const session = this.#session;
+    // The cases' format is ksqlDB's, and so are their rules unless they set the dialect.
+    session.settings = { [DIALECT]: 'ksqldb' };
     for (const topic of topics) await this.#topics.add(topic);
     for (const [name, value] of properties) if (SETTINGS.has(name)) session.settings = withSetting(session.settings, name, value);
     for (const script of statements) {

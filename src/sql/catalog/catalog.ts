@@ -27,8 +27,6 @@ export type Owner = Caller;
 export interface TopicRepair {
   /** True if the query is new, so that none of the topic's rows is its own. Otherwise it has replaced a query, and kept its state. */
   readonly isTakeover: boolean;
-  /** The version that the plan gets when the repair is done. */
-  readonly planVersion: number;
   /** The id of the worker that ran the statement. It tries the repair first. */
   readonly worker?: string | undefined;
 }

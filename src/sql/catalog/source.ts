@@ -6,7 +6,7 @@ import type { WindowCalendar } from '../../base/period.ts';
 import type { FormatChoice, Guess, Layout } from '../formats/layout.ts';
 import { tokensOf } from '../syntax/lexer.ts';
 import type { SourceKind } from '../syntax/tree.ts';
-import { BIGINT, type Column, type DialectName, INTEGER } from '../types.ts';
+import { BIGINT, type Column, INTEGER } from '../types.ts';
 
 export interface SourceColumn extends Column {
   readonly role: 'key' | 'value' | 'header';
@@ -62,8 +62,6 @@ export interface Source {
   readonly value: Encoding;
   readonly window?: KeyWindow | undefined;
   readonly timestamp?: TimestampColumn | undefined;
-  /** Set on the result of a query in PostgreSQL's dialect. Queries that read it follow that dialect too. */
-  readonly dialect?: DialectName | undefined;
   /** True for a table whose topic uses a special record key for the GROUP BY group whose key is null. See `formats/null-keys.ts`. */
   readonly hasNullKey?: true;
   /** For a table with a hidden key: the names of the value columns that identify a row, if there are such columns. */

@@ -9,7 +9,6 @@ import { pause } from '../../base/pause.ts';
 import type { Catalog, CatalogEdit, PersistentQuery } from '../catalog/catalog.ts';
 import { type CatalogStatement, prepareChange } from '../statements/change.ts';
 import type { CatalogChange, StatementContext } from '../statements/context.ts';
-import { declarationWarnings } from '../statements/dialect-warnings.ts';
 import { OTHER_TOPIC_ADVICE } from '../statements/earlier-results.ts';
 import { withErrorPlace } from '../statements/storage.ts';
 import type { CatalogControl } from './catalog-control.ts';
@@ -36,11 +35,7 @@ const MARGIN_MS = 2_000;
 const REPAIR_WAIT_MS = 20_000;
 
 export function applyStatement(parts: ChangeDependencies, statement: CatalogStatement, context: StatementContext): Promise<CatalogChange> {
-  const draft = async (current: StatementContext) => {
-    const change = await prepareChange(statement, current, (edits) => parts.catalogLog.checkRoom(edits));
-    const added = statement.kind === 'create' ? await declarationWarnings(change, current) : [];
-    return added.length === 0 ? change : { ...change, warnings: [...(change.warnings ?? []), ...added] };
-  };
+  const draft = (current: StatementContext) => prepareChange(statement, current, (edits) => parts.catalogLog.checkRoom(edits));
   return withErrorPlace('target' in statement ? statement.target : statement, () => applyChange(parts, draft, context));
 }
 

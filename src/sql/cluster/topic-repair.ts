@@ -75,8 +75,7 @@ function pendingIn(catalog: Catalog, { id, application, revision }: PersistentQu
 
 function completionOf(query: PersistentQuery | undefined) {
   if (query?.repair === undefined) return [];
-  const plan = { ...query.plan, version: query.repair.planVersion };
-  return [edits.query(query.id, { ...query, plan, repair: undefined, revision: query.revision + 1 })];
+  return [edits.query(query.id, { ...query, repair: undefined, revision: query.revision + 1 })];
 }
 
 /** Waits until no earlier query or plan can write the topic any more. */

@@ -13,8 +13,8 @@ import type { DialectName } from '../types.ts';
 import type { ViewPlan } from '../views/plan/steps.ts';
 import type { PlannedOrdering } from './ordering.ts';
 
-/** The newest plan version that this release can run. `versions.ts` chooses the version with which a plan is stored. */
-export const PLAN_VERSION = 4;
+/** The version with which this release stores a plan. A worker runs all versions up to its own, and refuses later ones. */
+export const PLAN_VERSION = 5;
 
 /** Reads a stream or a table. `firstColumnOf` describes the layout of a row. */
 export interface SourceStep {
@@ -169,10 +169,7 @@ export interface Plan {
   readonly rules?: 2 | undefined;
   /** `C` sorts a JSON object's keys of the same length by code points. If it is missing, they are sorted by UTF-16 code units. */
   readonly jsonKeyOrder?: 'C' | undefined;
-  /**
-   * The dialect that the query was planned in. Running the plan does not need it, because the steps already reflect the dialect. Only
-   * EXPLAIN, OR REPLACE and warnings read it. Default: `ksqldb`.
-   */
+  /** The dialect that the query was planned in. Read it with {@link dialectOfPlan}. */
   readonly dialect?: DialectName | undefined;
   /** The last step. If there is a sink, this step's row has the sink's columns. */
   readonly root: Step;
@@ -185,6 +182,11 @@ export interface Plan {
   /** Rows of tables and aggregates expire this long after their last change. */
   readonly ttlMs?: number | undefined;
   readonly deadLetterTopic?: string | undefined;
+}
+
+/** Returns the dialect of a plan. Plans before version 5 name only PostgreSQL's. */
+export function dialectOfPlan({ dialect }: Pick<Plan, 'dialect'>): DialectName {
+  return dialect ?? 'ksqldb';
 }
 
 export function inputsOf(step: Step): Step[] {

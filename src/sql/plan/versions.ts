@@ -1,12 +1,9 @@
-/**
- * Gives a plan the lowest version that can represent it. Older workers then run every plan that they can compute correctly, and refuse the
- * rest.
- */
-import { isOfFirstFormat, objectsIn } from '../catalog/first-format.ts';
+/** Records in a plan by which revision of the evaluation rules it runs, so that an upgrade does not change what it computes. */
+import { objectsIn } from '../catalog/first-format.ts';
 import { layoutOf } from '../catalog/source.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { mayLackBytes } from '../formats/absent-bytes.ts';
-import { type AggregateStep, type Plan, type Step, sourcesOf, stepsOf } from './steps.ts';
+import { PLAN_VERSION, type Plan, type Step, sourcesOf } from './steps.ts';
 
 /** Matches the overloads whose results depend on `Plan.rules`, written as the function's name followed by the signature. */
 const REVISED_CALL = /^(?:(?:EXTRACTJSONFIELD|JSON_RECORDS|PARSE_DATE)\(|REDUCE\(MAP)/;
@@ -17,11 +14,8 @@ const REVISED_CALL = /^(?:(?:EXTRACTJSONFIELD|JSON_RECORDS|PARSE_DATE)\(|REDUCE\
  */
 export function withVersion<Draft extends Omit<Plan, 'version'>>(draft: Draft, replaced?: Plan): Draft & Plan {
   const keepsFirstRules = replaced !== undefined && replaced.rules === undefined && dependsOnRules(replaced.root);
-  const version = needsFourthVersion(draft.root, replaced) ? 4 : objectsIn([draft.root, draft.sink]).some(isOfThirdVersion) ? 3 : 2;
   const keepsKeyOrder = replaced !== undefined && hasJavaKeyOrder(replaced);
-  const keyOrder = !keepsKeyOrder && hasJson(draft.root) && { jsonKeyOrder: 'C' as const };
-  if (!keepsFirstRules && dependsOnRules(draft.root)) return { version, ...draft, ...keyOrder, rules: 2 };
-  return { version: isOfFirstFormat([draft.root, draft.sink]) ? 1 : version, ...draft, ...keyOrder };
+  return { version: PLAN_VERSION, ...draft, rules: keepsFirstRules ? undefined : 2, jsonKeyOrder: keepsKeyOrder ? undefined : 'C' };
 }
 
 /**
@@ -40,21 +34,6 @@ function hasJavaKeyOrder({ jsonKeyOrder, root }: Plan): boolean {
 
 function hasJson(root: Step): boolean {
   return objectsIn(root).some((part) => 'kind' in part && part.kind === 'JSON');
-}
-
-function needsFourthVersion(root: Step, replaced: Plan | undefined): boolean {
-  // An older worker stops at a group whose distinct values have moved to the store, so it should refuse a new plan at once. A replaced plan
-  // keeps running wherever it did.
-  const isNew = replaced === undefined || replaced.version >= 4;
-  const hasDistinct = ({ calls }: AggregateStep) => calls.some(({ clauses }) => clauses?.isDistinct);
-  return stepsOf(root).some((step) => {
-    if (step.kind === 'source') return step.ignoresTtl || step.loaded !== undefined;
-    return step.kind === 'aggregate' && (step.isExact || (isNew && hasDistinct(step)));
-  });
-}
-
-function isOfThirdVersion(part: object): boolean {
-  return 'collation' in part || 'hasNullKey' in part || ('operator' in part && part.operator === 'document');
 }
 
 function dependsOnRules(root: Step): boolean {

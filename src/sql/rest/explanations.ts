@@ -5,7 +5,7 @@ import type { SourceColumn } from '../catalog/source.ts';
 import type { PushListing } from '../cluster/engine.ts';
 import { SqlError } from '../errors.ts';
 import { planPushQuery } from '../plan/query.ts';
-import { type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { dialectOfPlan, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
 import { planPull } from '../pull/query.ts';
 import type { StatementContext } from '../statements/context.ts';
 import { prepare } from '../statements/persistent.ts';
@@ -106,12 +106,12 @@ function describeStreamingPlan(plan: Omit<Plan, 'version' | 'settings'>, pushed?
     fields: columns.map(fieldOf),
     sources: [...new Set(sources.map(({ name }) => name))],
     sinks: plan.sink === undefined ? [] : [plan.sink.name],
-    executionPlan: withDialect(view && sink ? viewText(view, sink) : planText(plan, columns), plan.dialect),
+    executionPlan: withDialect(view && sink ? viewText(view, sink) : planText(plan, columns), dialectOfPlan(plan)),
     topology: topologyText(plan),
   };
 }
 
-function withDialect(steps: string, dialect: DialectName = 'ksqldb'): string {
+function withDialect(steps: string, dialect: DialectName): string {
   return `${steps.trimEnd()}\nDialect: ${dialect}\n`;
 }
 

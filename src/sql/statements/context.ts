@@ -5,9 +5,9 @@ import type { Source } from '../catalog/source.ts';
 import type { Dialect } from '../expressions/checked.ts';
 import type { Registry } from '../formats/layout.ts';
 import type { Functions, Host } from '../functions/definition.ts';
+import { dialectOfPlan, type Plan } from '../plan/steps.ts';
 import type { EncodedRecord } from '../topology/encoder.ts';
-import type { DialectName } from '../types.ts';
-import { DIALECT, type Settings } from './settings.ts';
+import { namedDialect, type Settings } from './settings.ts';
 
 export interface TopicFacts {
   readonly partitions: number;
@@ -116,11 +116,14 @@ export interface CatalogChange {
   readonly deletedTopic?: string | undefined;
 }
 
-/** Returns the dialect that the settings name, or else `usual`. For a query, use `queryDialectOf`. */
+/**
+ * Returns the rules by which a statement is checked and planned: those that the session names, or else PostgreSQL's. A query that replaces
+ * another by default keeps the rules of the `replaced` plan, because that plan's state and columns depend on them.
+ */
 export function dialectOf(
   { functions, catalog, settings }: Pick<StatementContext, 'functions' | 'catalog' | 'settings'>,
-  usual: DialectName = 'ksqldb',
+  replaced?: Plan,
 ): Dialect {
-  const chosen = settings[DIALECT];
-  return { name: chosen === 'ksqldb' || chosen === 'postgresql' ? chosen : usual, functions, types: catalog.types, settings };
+  const usual = replaced === undefined ? 'postgresql' : dialectOfPlan(replaced);
+  return { name: namedDialect(settings) ?? usual, functions, types: catalog.types, settings };
 }

@@ -11,7 +11,7 @@ import { planSourceTable } from '../plan/query.ts';
 import { withVersion } from '../plan/versions.ts';
 import type { ColumnDefinition, SourceKind, StatementOf } from '../syntax/tree.ts';
 import { arrayOf, BYTES, isSameType, STRING, structOf, typeText } from '../types.ts';
-import type { CatalogChange, StatementContext } from './context.ts';
+import { type CatalogChange, dialectOf, type StatementContext } from './context.ts';
 import { checkReplacement, commandIdOf, findExisting, newQuery, requireControl, skipExisting, sourceOfKind } from './lifecycle.ts';
 import { PROPERTIES, Properties } from './properties.ts';
 import { checkNewName } from './shadowing.ts';
@@ -67,7 +67,7 @@ export async function create(statement: StatementOf<'create'>, context: Statemen
   const message = `${kind === 'TABLE' ? 'Table' : 'Stream'} created`;
   const change = { commandId: commandIdOf(kind, target.name, 'create'), message, provision };
   if (!isReadOnly || kind === 'STREAM') return { ...change, edits: [edits.source(source.name, source)] };
-  const plan = withVersion({ root: planSourceTable(source), settings: context.settings });
+  const plan = withVersion({ root: planSourceTable(source), dialect: dialectOf(context).name, settings: context.settings });
   const started = newQuery({ prefix: `CST_${source.name}`, statement: statement.text, target: source.name, sources: [], plan }, context);
   return { ...change, queryId: started.id, edits: [edits.source(source.name, source), ...started.edits] };
 }

@@ -2,13 +2,12 @@
 import type { PersistentQuery, TopicRepair } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import { changesOf } from '../plan/replacement.ts';
-import { PLAN_VERSION, type Plan, stepsOf } from '../plan/steps.ts';
+import { type Plan, stepsOf } from '../plan/steps.ts';
 import type { StatementContext } from './context.ts';
 import { hasRecords } from './storage.ts';
 
-/** The plan to store, the repair that must precede it, and what the user must know about the records that stay. */
+/** The repair that must precede the query, and what the user must know about the records that stay. */
 export interface EarlierResults {
-  readonly plan: Plan;
   readonly repair: TopicRepair | undefined;
   readonly warnings: readonly { readonly message: string }[];
 }
@@ -19,10 +18,10 @@ export const OTHER_TOPIC_ADVICE = 'Choose another KAFKA_TOPIC, or delete the top
 export async function planTakeover(plan: Plan & { readonly sink: Source }, context: StatementContext): Promise<EarlierResults> {
   const { catalog, topics, owner, authorizer } = context;
   const { name, kind, topic } = plan.sink;
-  const warned = (message: string) => ({ plan, repair: undefined, warnings: [{ message }] });
+  const warned = (message: string) => ({ repair: undefined, warnings: [{ message }] });
   if (kind === 'TABLE' && [...catalog.queries.values()].some((other) => other.plan.sink?.topic === topic))
     return warned(`Another query writes the topic ${topic}, so its readers get the rows of both. Choose another KAFKA_TOPIC.`);
-  if (!(await hasRecords(topic, topics))) return { plan, repair: undefined, warnings: [] };
+  if (!(await hasRecords(topic, topics))) return { repair: undefined, warnings: [] };
   // A stream's records are history that the new query may be unable to compute again, and no record can take one back.
   if (kind === 'STREAM')
     return warned(`The topic ${topic} has records already. They stay, and ${name} shows them too. ${OTHER_TOPIC_ADVICE}`);
@@ -30,17 +29,17 @@ export async function planTakeover(plan: Plan & { readonly sink: Source }, conte
     return warned(
       `The topic ${topic} has rows already. They stay, because deleting them needs the right to read it. ${OTHER_TOPIC_ADVICE}`,
     );
-  return { ...withRepair(plan, true), warnings: [] };
+  return { repair: { isTakeover: true }, warnings: [] };
 }
 
 /** For a query that continues from the state of the one that it replaces. */
 export function planContinuation(plan: Plan & { readonly sink: Source }, replaced: PersistentQuery): EarlierResults {
   const { name, kind } = plan.sink;
   const { changesInput, changesOutput } = changesOf(replaced.plan, plan);
-  const anew = `To compute all rows again, drop ${name} and create it with 'auto.offset.reset' = 'earliest'.`;
+  const anew = `To compute all rows again, drop ${name} and create it again.`;
   if (kind === 'STREAM') {
     const message = `The change applies only to new records. Those that ${name} has stay as they were written.`;
-    return { plan, repair: undefined, warnings: changesInput || changesOutput ? [{ message }] : [] };
+    return { repair: undefined, warnings: changesInput || changesOutput ? [{ message }] : [] };
   }
   const windows = stepsOf(plan.root).flatMap((step) => (step.kind === 'aggregate' && step.window) || []);
   const messages: string[] = [];
@@ -54,11 +53,6 @@ export function planContinuation(plan: Plan & { readonly sink: Source }, replace
     );
   const warnings = messages.map((message) => ({ message }));
   const pending = replaced.repair;
-  if (pending === undefined && !(changesOutput && isRepairable)) return { plan, repair: undefined, warnings };
-  return { ...withRepair(plan, pending?.isTakeover ?? false), warnings };
-}
-
-/** Until the repair is done, the plan has the newest version. An older worker would otherwise run the query at once. */
-function withRepair(plan: Plan, isTakeover: boolean): Omit<EarlierResults, 'warnings'> {
-  return { plan: { ...plan, version: PLAN_VERSION }, repair: { isTakeover, planVersion: plan.version } };
+  if (pending === undefined && !(changesOutput && isRepairable)) return { repair: undefined, warnings };
+  return { repair: { isTakeover: pending?.isTakeover ?? false }, warnings };
 }

@@ -11,7 +11,6 @@ import { withLastingLookups } from '../plan/lookup-tables.ts';
 import { type PersistentQueryPlan, planPersistentQuery } from '../plan/query.ts';
 import { inheritFrom, stateLostBy } from '../plan/replacement.ts';
 import { hasNullGroups, kindOf, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
-import { retentionWarningsOf, surprisesOf } from '../plan/surprises.ts';
 import { withVersion } from '../plan/versions.ts';
 import { topicRetentionOf } from '../plan/windows.ts';
 import type { StatementOf } from '../syntax/tree.ts';
@@ -19,14 +18,13 @@ import { openEncoder } from '../topology/encoder.ts';
 import { isSameType } from '../types.ts';
 import { withLoadedLookups } from './backlog.ts';
 import type { CatalogChange, NewTopic, StatementContext } from './context.ts';
-import { skippedRecordWarnings } from './dialect-warnings.ts';
 import { planContinuation, planTakeover } from './earlier-results.ts';
 import { fitToSink } from './insert-select.ts';
 import { checkReplacement, commandIdOf, findExisting, newQuery, requireControl, skipExisting } from './lifecycle.ts';
 import { PROPERTIES, Properties } from './properties.ts';
 import { requireOn, sourceNamed } from './refusals.ts';
 import { type ResolvedQuery, resolveQuery } from './resolve.ts';
-import { OFFSET_RESET, type Settings, TOPIC_PREFIX } from './settings.ts';
+import { DIALECT, namedDialect, OFFSET_RESET, readsExistingRecords, type Settings, TOPIC_PREFIX } from './settings.ts';
 import { checkInsertTarget, checkNewName } from './shadowing.ts';
 import { checkFormats, chooseEncoding, chooseFormat, parseTimestampColumn, planMissingTopic } from './storage.ts';
 
@@ -55,9 +53,9 @@ export async function prepare(
   const planned = withFractionMarks(await planCompatibly(replaced, resolution), resolution);
   const isWhole = (source: Source) => isReadFromStart(source, context.settings);
   const stored = replaced === undefined ? { ...planned, root: await withLoadedLookups(planned.root, isWhole, context) } : planned;
-  const warnings = [...resolution.warnings(), ...new FieldNotes().warningsOf(sourcesOf(stored.root)), ...surprisesOf(stored.root)];
-  const mark = dialect.name === 'postgresql' && { dialect: dialect.name };
-  const shared = { ...mark, settings: context.settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
+  const warnings = [...resolution.warnings(), ...new FieldNotes().warningsOf(sourcesOf(stored.root))];
+  const settings = withDialectOf(replaced, context.settings);
+  const shared = { dialect: dialect.name, settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
   if (statement.kind === 'insertSelect') {
     const sink = await resolveWritableSource(statement.target, context);
     // Checks the right first, because the error for mismatched columns lists the target's columns.
@@ -73,13 +71,18 @@ export async function prepare(
   if (ttlMs !== undefined && (kind === 'STREAM' || stepsOf(root).some((step) => step.kind === 'rank') || stored.window))
     throw properties.refusal('TTL', 'TTL is for a table without windows or ranks. Streams have RETENTION_MS, and windows RETENTION.');
   const existing = context.catalog.sources.get(statement.target.name);
-  const sink = withNullKey({ ...buildSink(statement, stored, properties, context), ...mark }, stored, existing);
+  const sink = withNullKey(buildSink(statement, stored, properties, context), stored, existing);
   const { partitions = 1 } = (await context.topics.describe((sourcesOf(root)[0] as Source).topic)) ?? {};
   const retentionMs = statement.query.window?.retentionMs ?? (stored.window && topicRetentionOf(root));
   await context.topics.require(right, sink.topic);
-  if (stored.window !== undefined && kind === 'TABLE') warnings.push(...retentionWarningsOf(statement.query, sink.name));
   const missing = await planMissingTopic(sink, properties, context, { partitions, retentionMs });
   return { plan: withVersion({ ...shared, root, sink, timestamp: sink.timestamp, ttlMs }, replaced), missing, warnings };
+}
+
+/** Keeps the dialect that a replaced query's author asked for by name, unless this session names one. */
+function withDialectOf(replaced: Plan | undefined, settings: Settings): Settings {
+  const named = replaced && namedDialect(replaced.settings);
+  return named === undefined ? settings : { [DIALECT]: named, ...settings };
 }
 
 /** The planning options that reproduce the behaviour of earlier releases, to try in order when a query must keep an older plan's state. */
@@ -165,7 +168,7 @@ export async function startQuery(statement: PersistentStatement, context: Statem
   const draft = {
     statement: statement.text,
     target: name,
-    plan: earlier?.plan ?? plan,
+    plan,
     repair: earlier?.repair,
     sources: read.flatMap((each) => (each.statement === '' ? [] : each.name)),
   };
@@ -195,19 +198,19 @@ export async function startQuery(statement: PersistentStatement, context: Statem
     commandId,
     queryId: started.id,
     message: `Created query with ID ${started.id}`,
-    warnings: [...warnings, ...(await skippedRecordWarnings(skipped, context))],
+    warnings,
     skippedTopics: skipped.map(({ topic }) => topic),
     provision,
   };
 }
 
 /**
- * Whether a new query reads a source from the beginning. A table is always read in full. For a stream, `auto.offset.reset` decides. If that
- * is not set, a declared stream of ksqlDB's dialect starts at its end, and an undeclared topic or a result in PostgreSQL's dialect at its
- * beginning.
+ * Whether a new query reads a source from the beginning. A table is always read in full. ksqlDB has no undeclared topics, so its default
+ * does not apply to them.
  */
-function isReadFromStart({ kind, statement, dialect }: Source, settings: Settings): boolean {
-  return kind === 'TABLE' || (settings[OFFSET_RESET] ?? (statement && dialect !== 'postgresql' ? 'latest' : '')) !== 'latest';
+function isReadFromStart({ kind, statement }: Source, settings: Settings): boolean {
+  if (kind === 'TABLE') return true;
+  return statement === '' ? settings[OFFSET_RESET] !== 'latest' : readsExistingRecords(settings);
 }
 
 function queryIdOf({ properties: given }: PersistentStatement): string | undefined {

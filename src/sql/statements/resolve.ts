@@ -24,10 +24,9 @@ import { itemsOf } from '../plan/table-functions.ts';
 import { withFieldDots } from '../syntax/dots.ts';
 import type { Expression, FromItem, Name, Query } from '../syntax/tree.ts';
 import { fromItemsOf, queriesIn } from '../syntax/walk.ts';
-import type { StatementContext } from './context.ts';
-import { queryDialectOf, sourcesReadBy } from './dialect.ts';
-import { dialectWarnings } from './dialect-warnings.ts';
+import { dialectOf, type StatementContext } from './context.ts';
 import { checkHasAllRows } from './history.ts';
+import { sourcesReadBy } from './query-sources.ts';
 import { fetchVisibleCatalog, requireOn } from './refusals.ts';
 import { findShadowedTopic, shadowedTopicError } from './shadowing.ts';
 
@@ -76,7 +75,7 @@ export async function resolveQuery(given: Query, context: StatementContext, opti
     guesses.set(topic, guess);
     return (item) => readings.sourceOf(item, guess);
   });
-  const dialect = queryDialectOf(query, resolve, context, replaced);
+  const dialect = dialectOf(context, replaced);
   const topics = [...guesses.values()];
   const hasCapturedTopic = topics.some(({ captured }) => captured !== undefined);
   const checked = new Map<Expression, Checked>();
@@ -101,7 +100,7 @@ export async function resolveQuery(given: Query, context: StatementContext, opti
     const sources = [...sourcesReadBy(query, resolve)];
     const ofSources = [...readings.warnings(sources), ...mixedFieldWarnings(sources, usage.names)];
     const isSearchCut = topics.some((topic) => topic.isSearchCut);
-    if (dialect.name === 'ksqldb') return [...ofSources, ...dialectWarnings(checked, sources, context.settings)];
+    if (dialect.name === 'ksqldb') return ofSources;
     return [...ofSources, ...ambiguityWarnings(query, checked, integers(), isSearchCut)];
   };
   return { query, dialect, resolve, planned, warnings, integers };

@@ -3,6 +3,7 @@ import { DEFAULT_QUIET_AFTER_MS } from '../../streams/merge/merge.ts';
 import { DEFAULT_MAX_TIME_AHEAD_MS } from '../../streams/task/time-bound.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import { FORMAT_NAMES } from '../formats/layout.ts';
+import type { DialectName } from '../types.ts';
 
 export type Settings = Readonly<Record<string, string>>;
 
@@ -29,7 +30,7 @@ export interface Setting {
 const FLAG = ['true', 'false'];
 
 export const SETTINGS: ReadonlyMap<string, Setting> = new Map<string, Setting>([
-  [OFFSET_RESET, { doc: 'Where a new streaming query begins to read.', fallback: 'latest', values: ['earliest', 'latest'] }],
+  [OFFSET_RESET, { doc: 'Where a new streaming query begins to read.', fallback: 'earliest', values: ['earliest', 'latest'] }],
   [DEFAULT_KEY_FORMAT, { doc: 'The format of keys if WITH names none.', fallback: 'KAFKA', values: FORMAT_NAMES }],
   [DEFAULT_VALUE_FORMAT, { doc: 'The format of values if WITH names none.', fallback: undefined, values: FORMAT_NAMES }],
   [WRAP_SINGLE_VALUES, { doc: 'Whether a value of one column is a record, if WITH does not say.', fallback: 'true', values: FLAG }],
@@ -54,9 +55,9 @@ export const SETTINGS: ReadonlyMap<string, Setting> = new Map<string, Setting>([
   [
     DIALECT,
     {
-      doc: 'Whose rules hold where the dialects disagree. With auto, what the query reads decides.',
-      fallback: 'auto',
-      values: ['auto', 'ksqldb', 'postgresql'],
+      doc: 'Whose rules hold where PostgreSQL and ksqlDB disagree. ksqldb also brings the defaults of ksqlDB for other settings.',
+      fallback: 'postgresql',
+      values: ['postgresql', 'ksqldb'],
     },
   ],
   [SUBSTITUTES, { doc: 'Whether variables get their values.', fallback: 'true', values: FLAG }],
@@ -83,6 +84,18 @@ export function withSetting(settings: Settings, given: string, value: string | u
   }
   const { [name]: _, ...others } = settings;
   return value === undefined ? others : { ...others, [name]: checkValue(name, setting, value) };
+}
+
+/** Returns the dialect that the settings ask for by name, if any. */
+export function namedDialect(settings: Settings): DialectName | undefined {
+  const name = settings[DIALECT];
+  return name === 'postgresql' || name === 'ksqldb' ? name : undefined;
+}
+
+/** Whether a new streaming query reads the records that a stream has already. ksqlDB skips them by default. */
+export function readsExistingRecords(settings: Settings): boolean {
+  const usual = namedDialect(settings) === 'ksqldb' ? 'latest' : 'earliest';
+  return (settings[OFFSET_RESET] ?? usual) === 'earliest';
 }
 
 /** Returns a setting of the kind `limit` as a number, with Infinity for -1. Returns undefined if it is not set. */

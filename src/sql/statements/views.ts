@@ -80,7 +80,6 @@ function describeView(
     generation: catalog.queryCount,
     isView: true,
     isReadOnly: true,
-    dialect: 'postgresql',
     statement: text,
   };
   checkFormats(view);

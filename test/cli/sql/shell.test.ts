@@ -100,7 +100,7 @@ describe('the shell', () => {
     type('SELECT a FROM s EMIT CHANGES;\r');
     const response = await query;
     response.write(header('A STRING', { isPush: true }));
-    await shows("Waiting for new records. Ctrl-C ends the query.\nTo read from the beginning, first run: SET 'auto.offset.reset'");
+    await shows('Ctrl-C ends the query.');
     response.write('["x"]\n["x"]\n');
     await shows('A\nx\nx');
     type(`typed ahead${CTRL_C}`);

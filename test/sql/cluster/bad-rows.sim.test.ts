@@ -1,6 +1,6 @@
 /** One row does not stop a query that has a dead-letter topic. */
 import { expect, it } from 'vitest';
-import { EARLIEST, withWorkers } from './workers.ts';
+import { KSQLDB, withWorkers } from './workers.ts';
 
 it('a query continues after a sum overflows and after the result topic rejects a timestamp', () =>
   withWorkers(1, async (workers, cluster) => {
@@ -9,7 +9,7 @@ it('a query continues after a sum overflows and after the result topic rejects a
       `CREATE STREAM s (k STRING KEY, price DECIMAL(5, 2), seen BIGINT)
          WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=1, TIMESTAMP='seen');
        CREATE TABLE sums WITH (DEAD_LETTER_TOPIC='dead') AS SELECT k, COUNT(*) AS n, SUM(price) AS total FROM s GROUP BY k;`,
-      { settings: EARLIEST },
+      { settings: KSQLDB },
     );
     const rows = [600, 600, 1, 2].map((price) => JSON.stringify({ price, seen: Date.now() + (price === 1 ? 86_400_000 : 0) }));
     const producer = client.producer();

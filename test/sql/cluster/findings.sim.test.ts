@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { QueryCollector } from '../../../src/admin/flows/queries.ts';
 import { collectorOn } from '../../streams/collector.ts';
-import { EARLIEST, sleep, withWorkers } from './workers.ts';
+import { EARLIEST, LATEST, sleep, withWorkers } from './workers.ts';
 
 const EVENTS = `CREATE STREAM events (k STRING KEY, t BIGINT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON', PARTITIONS=2, TIMESTAMP='t');`;
 const COUNTS = `CREATE TABLE counts AS SELECT t % 2 AS odd, COUNT(*) AS n FROM events
@@ -90,7 +90,7 @@ it('reports the records of a deleted topic that a query has not begun to read, u
     const client = await cluster.client();
     await workers.run(`${EVENTS} CREATE STREAM whole AS SELECT * FROM events; PAUSE ALL;`, { settings: EARLIEST });
     for (const partition of [0, 0, 1]) await client.producer().send('events', { value: '{"t": 1}', partition });
-    await workers.run('CREATE STREAM rest AS SELECT * FROM events; PAUSE ALL;');
+    await workers.run('CREATE STREAM rest AS SELECT * FROM events; PAUSE ALL;', { settings: LATEST });
     await client.admin.deleteTopic('events');
     expect(await client.admin.flows.findings()).toMatchObject([{ component: { name: 'CSAS_WHOLE_0' }, kind: 'query-overtaken', count: 3 }]);
   }));

@@ -1,6 +1,6 @@
 /** Keys that a topic's bytes cannot tell: null, and one time in two spellings. */
 import { expect, it } from 'vitest';
-import { EARLIEST, rowsOf, sleep, withWorkers } from './workers.ts';
+import { EARLIEST, LATEST, rowsOf, sleep, withWorkers } from './workers.ts';
 
 it('every kind of query on a topic has the group of null, and a table says if its topic cannot hold it', () =>
   withWorkers(1, async (workers, cluster) => {
@@ -42,7 +42,9 @@ it('two spellings of a time are one key in groups, lookups and joins', () =>
     ]);
     expect(await workers.rows(`SELECT n FROM counts WHERE created = '${times[1]}';`)).toEqual([[2]]);
     for (const left of ['events', '(SELECT id, MAX(created) AS created FROM events GROUP BY id)']) {
-      const push = await workers.open(`SELECT n FROM ${left} e LEFT JOIN counts c ON e.created = c.created EMIT CHANGES LIMIT 1;`);
+      const push = await workers.open(`SELECT n FROM ${left} e LEFT JOIN counts c ON e.created = c.created EMIT CHANGES LIMIT 1;`, {
+        settings: LATEST,
+      });
       await client.producer().send('events', { value: JSON.stringify({ id: 9, created: times[1] }) });
       expect(await rowsOf(push), left).toEqual([[expect.any(Number)]]);
     }

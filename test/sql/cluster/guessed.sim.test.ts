@@ -4,7 +4,7 @@ import { QueryCollector } from '../../../src/admin/flows/queries.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { collectorOn } from '../../streams/collector.ts';
 import { textOf } from '../pull/world.ts';
-import { EARLIEST, rowsOf, type Workers, withWorkers } from './workers.ts';
+import { EARLIEST, LATEST, rowsOf, type Workers, withWorkers } from './workers.ts';
 
 async function ordersIn(workers: Workers, cluster: TestCluster) {
   const client = await cluster.client();
@@ -99,7 +99,7 @@ it("gives a pipeline's later steps the history, reads a time without a zone as l
 
     const cast = 'SELECT paid::timestamptz AS paid FROM orders';
     expect(await workers.run(`CREATE STREAM times AS ${cast};`)).not.toMatchObject({ warnings: [{}] });
-    const cutting = await workers.open(`${cast} EMIT CHANGES LIMIT 1;`);
+    const cutting = await workers.open(`${cast} EMIT CHANGES LIMIT 1;`, { settings: LATEST });
     await send('{"paid": "2026-02-11T23:30:00.000123Z"}');
     await rowsOf(cutting);
     await cluster.until(async () => expect((await findings()).map(({ kind }) => kind)).toContain('query-truncated-time'));

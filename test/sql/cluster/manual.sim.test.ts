@@ -1,4 +1,5 @@
 /** The manual's queries start on a backlog in several partitions, and must equal a batch computation. */
+import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
 import { parseScript } from '../../../src/sql/syntax/parser.ts';
 import type { Row } from '../../../src/sql/types.ts';
@@ -61,8 +62,12 @@ it('the first example adds up all orders, and pushes the next change', () =>
     const { batches } = await workers.open(exampleOf('docs/sql.md', 'EMIT CHANGES'));
     await fill(cluster, 'orders', [{ value: { customer: 'ada', amount: 30 }, timestamp: Date.now() }]);
     const pushed: Row[] = [];
-    for await (const { rows } of batches) if (pushed.push(...rows) > 0) break;
-    expect(byKey(pushed)).toEqual({ ada: totals['ada']! + 30 });
+    const changed = { ...totals, ada: totals['ada']! + 30 };
+    for await (const { rows } of batches) {
+      pushed.push(...rows);
+      if (isDeepStrictEqual(byKey(pushed), changed)) break;
+    }
+    expect(byKey(pushed)).toEqual(changed);
   }));
 
 it('the final windows have every click, and each comes once', () =>

@@ -5,7 +5,7 @@ import { APPLICATION_PREFIX, CATALOG_TOPIC } from '../../../src/contracts/sql-st
 import { applicationName } from '../../../src/sql/catalog/names.ts';
 import { PersistentQueries } from '../../../src/sql/cluster/persistent.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
-import { callOf, EARLIEST, sleep, withWorkers } from './workers.ts';
+import { callOf, KSQLDB, LATEST, sleep, withWorkers } from './workers.ts';
 
 const SOURCE = "CREATE STREAM s (k STRING KEY, v INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=4);";
 const KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -24,17 +24,18 @@ async function leftovers({ admin }: Client): Promise<string[]> {
   return names.filter((name) => name.startsWith(APPLICATION_PREFIX));
 }
 
-it('begins at the end, or at the beginning, and has its first result within a second', () =>
+it('begins at the beginning unless it is told otherwise, and has its first result within a second', () =>
   withWorkers(
     1,
     async (workers, cluster) => {
       await workers.run(SOURCE + insert(1));
       const beganMs = Date.now();
-      await workers.run('CREATE TABLE early AS SELECT v, COUNT(*) AS n FROM s GROUP BY v;', { settings: EARLIEST });
+      await workers.run('CREATE TABLE early AS SELECT v, COUNT(*) AS n FROM s GROUP BY v;');
       await cluster.records('EARLY', { count: 1 });
       expect(Date.now() - beganMs).toBeLessThan(1_000);
-      await workers.run(`CREATE STREAM late AS SELECT * FROM s; ${insert(2)}`);
-      expect(await valuesOf(cluster, 'LATE', 6)).toEqual(KEYS.map(() => [2]));
+      await workers.run('CREATE STREAM late AS SELECT * FROM s;', { settings: LATEST });
+      await workers.run(`CREATE STREAM by_ksqldb AS SELECT * FROM s; ${insert(2)}`, { settings: KSQLDB });
+      for (const topic of ['LATE', 'BY_KSQLDB']) expect(await valuesOf(cluster, topic, 6)).toEqual(KEYS.map(() => [2]));
     },
     { brokers: 3 },
   ));
@@ -56,7 +57,7 @@ it('keeps its position and its state when it is replaced, paused and resumed', (
     await workers.run('RESUME CTAS_SUMS_0;', { on: 2 });
     expect(await valuesOf(cluster, 'SUMS', 18)).toEqual(KEYS.map(() => [1, 201, 501]));
     await workers.spread();
-    const both = [1, 2].map((id) => ({ id: workers.get(id).workerId, state: 'RUNNING', tasks: 2 }));
+    const both = [1, 2].map((id) => ({ id: workers.get(id).workerId, state: 'RUNNING', tasks: 4 }));
     await cluster.until(async () =>
       expect(await workers.get().statuses(callOf())).toMatchObject([{ state: 'RUNNING', workers: both, lag: 0 }]),
     );

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { PROCESSING_LOG_TOPIC } from '../../../src/contracts/sql-state.ts';
 import { MAX_QUERY_ENTRIES } from '../../../src/sql/cluster/processing-log.ts';
 import { upTo } from '../../seeds.ts';
-import { callOf, EARLIEST, rowsOf, sleep, withWorkers } from './workers.ts';
+import { callOf, EARLIEST, KSQLDB, rowsOf, sleep, withWorkers } from './workers.ts';
 
 const SOURCE = "CREATE STREAM s (k INT KEY, v INT) WITH (KAFKA_TOPIC='s', FORMAT='JSON', PARTITIONS=1);";
 
@@ -11,7 +11,9 @@ it('says why records and queries fail', () =>
   withWorkers(
     1,
     async (workers, cluster) => {
-      await workers.run(`${SOURCE} CREATE TABLE t AS SELECT k, SUM(CAST(9 / v AS DECIMAL(1, 0))) AS n FROM s GROUP BY k;`);
+      await workers.run(`${SOURCE} CREATE TABLE t AS SELECT k, SUM(CAST(9 / v AS DECIMAL(1, 0))) AS n FROM s GROUP BY k;`, {
+        settings: KSQLDB,
+      });
       expect([...(await workers.get().context(callOf())).catalog.sources.keys()]).toContain('PROBLEMS');
       const log = await workers.open('SELECT logger, message FROM problems EMIT CHANGES LIMIT 4;');
       const producer = (await cluster.client()).producer();

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { OpenQuery } from '../../../src/sql/cluster/engine.ts';
 import type { Row } from '../../../src/sql/types.ts';
-import { callOf, EARLIEST, rowsOf, sleep, withWorkers } from './workers.ts';
+import { callOf, EARLIEST, LATEST, rowsOf, sleep, withWorkers } from './workers.ts';
 
 const SOURCES = `
   CREATE STREAM s (k STRING KEY, v BIGINT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=3);
@@ -14,14 +14,14 @@ async function changesOf({ batches }: OpenQuery): Promise<(Row | { deleted: Row 
   return all;
 }
 
-it('starts where it was opened, with whole tables, and leaves nothing in the cluster', () =>
+it("with 'latest', starts where it was opened, with whole tables, and leaves nothing in the cluster", () =>
   withWorkers(1, async (workers, cluster) => {
     const client = await cluster.client();
     await workers.run(`${SOURCES} INSERT INTO s VALUES ('a', 1); INSERT INTO t VALUES ('a', 'Ann'), ('b', 'Bo');`);
     const topics = await client.admin.listTopics();
-    const joined = await workers.open('SELECT name, v FROM s JOIN t ON s.k = t.k EMIT CHANGES LIMIT 2;');
-    const counted = await workers.open('SELECT COUNT(*) AS n FROM t EMIT CHANGES LIMIT 1;');
-    const table = await workers.open('SELECT name, k FROM t EMIT CHANGES LIMIT 2;');
+    const joined = await workers.open('SELECT name, v FROM s JOIN t ON s.k = t.k EMIT CHANGES LIMIT 2;', { settings: LATEST });
+    const counted = await workers.open('SELECT COUNT(*) AS n FROM t EMIT CHANGES LIMIT 1;', { settings: LATEST });
+    const table = await workers.open('SELECT name, k FROM t EMIT CHANGES LIMIT 2;', { settings: LATEST });
     expect(table).toMatchObject({ kind: 'push', isTable: true, keyPlaces: [[1]] });
     expect(await workers.get().pushQueries(callOf())).toMatchObject([{ id: joined.id, topics: ['s', 't'] }, {}, {}]);
     await workers.run("INSERT INTO s (ROWTIME, k, v) VALUES (5, 'b', 2), (6, 'x', 3), (7, 'a', 4), (8, 'a', 5);");
@@ -154,7 +154,7 @@ it("waits only once for open transactions, however many of a table's partitions 
       .producer({ transactionalId: 'writer' })
       .transaction((tx) => Promise.all([...held.map((partition) => tx.send('t', recordOf(partition, 1))), hanging.promise]));
     await sleep(1_000);
-    const rows = workers.open('SELECT * FROM t EMIT CHANGES LIMIT 1;').then(rowsOf);
+    const rows = workers.open('SELECT * FROM t EMIT CHANGES LIMIT 1;', { settings: LATEST }).then(rowsOf);
     await sleep(100);
     const sentMs = Date.now();
     await producer.send('t', recordOf(24, 2));
@@ -168,7 +168,7 @@ it('a push query continues as soon as its frozen worker resumes', () =>
   withWorkers(1, async (workers, cluster) => {
     await workers.run(`${SOURCES} INSERT INTO t VALUES ('a', 'Ann'), ('b', 'Bo');`);
     const producer = (await cluster.client()).producer();
-    const batches = (await workers.open('SELECT name FROM t EMIT CHANGES;')).batches[Symbol.asyncIterator]();
+    const batches = (await workers.open('SELECT name FROM t EMIT CHANGES;', { settings: LATEST })).batches[Symbol.asyncIterator]();
     for (const ms of [10, 400, 1_500, 4_500, 12_000, 40_000]) {
       const next = batches.next();
       const frozenMs = Date.now();
@@ -185,7 +185,7 @@ it('shows the rows of a table whose topic was deleted and created again', () =>
     await workers.run(SOURCES);
     const send = (name: string, partition: number) => client.producer().send('t', { key: name, value: `{"name":"${name}"}`, partition });
     for (const name of 'abc') for (const partition of [0, 1]) await send(name + partition, partition);
-    const query = await workers.open('SELECT name FROM t EMIT CHANGES LIMIT 2;');
+    const query = await workers.open('SELECT name FROM t EMIT CHANGES LIMIT 2;', { settings: LATEST });
     const rows = rowsOf(query);
     await sleep(1_000);
     // A worker that looks in between finds no topic, and ends the query.

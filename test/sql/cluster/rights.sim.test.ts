@@ -10,7 +10,7 @@ import { answer, type RestParts, type RestRequest } from '../../../src/sql/rest/
 import { parseStatement } from '../../../src/sql/syntax/parser.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { collectorOn } from '../../streams/collector.ts';
-import { callOf, EARLIEST, rowsOf, sleep, type Workers, withWorkers } from './workers.ts';
+import { callOf, EARLIEST, KSQLDB, rowsOf, sleep, type Workers, withWorkers } from './workers.ts';
 
 const settings = {
   'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',
@@ -273,7 +273,7 @@ it('shows no literal and no record to a user who may only describe', () =>
       INSERT INTO sales VALUES ('private-row', 99), ('private-row', 99);
       CREATE TABLE salted /* private-note */ WITH (KAFKA_TOPIC='a-out') AS
         SELECT k, SUM(n) AS n FROM sales WHERE k <> 'private-salt' GROUP BY k;`,
-      { ...alice, settings: EARLIEST },
+      { ...alice, settings: { ...KSQLDB, ...EARLIEST } },
     );
     await workers.open("SELECT v FROM a WHERE k = 'private-key' EMIT CHANGES;", alice);
     const seenBy = async (as: typeof bob) => {

@@ -1,7 +1,7 @@
 /** A record names a schema that the query has not seen yet. */
 import { expect, it, vi } from 'vitest';
 import { frame } from '../../../src/schema/framing.ts';
-import { rowsOf, sleep, withWorkers } from './workers.ts';
+import { LATEST, rowsOf, sleep, withWorkers } from './workers.ts';
 
 const LOAD_MS = 3_000;
 const schemaOf = (names: readonly string[]) => ({
@@ -30,8 +30,8 @@ it('skips no record while the schema is being fetched, even if the worker dies m
       };
       await send(['v'], 0);
       await workers.run("CREATE STREAM s WITH (KAFKA_TOPIC='s', VALUE_FORMAT='AVRO');");
-      await workers.run("CREATE STREAM out WITH (VALUE_FORMAT='JSON') AS SELECT v FROM s;");
-      const pushed = rowsOf(await workers.open('SELECT v FROM s EMIT CHANGES LIMIT 3;'));
+      await workers.run("CREATE STREAM out WITH (VALUE_FORMAT='JSON') AS SELECT v FROM s;", { settings: LATEST });
+      const pushed = rowsOf(await workers.open('SELECT v FROM s EMIT CHANGES LIMIT 3;', { settings: LATEST }));
       await send(['v'], 1);
       await cluster.records('OUT', { count: 1 });
       const { schemas } = workers.processes.get(1)!.client.admin;

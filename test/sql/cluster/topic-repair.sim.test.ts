@@ -36,7 +36,7 @@ it("deletes the rows of a dropped or terminated query, but not a producer's", ()
     await workers.run("TERMINATE ALL; INSERT INTO out VALUES ('z', 9);");
     expect(await warningsOf(workers, `CREATE OR REPLACE ${sums('WHERE v > 2')}`)).toMatch(/^The topic OUT has rows that no recent query/);
     await reach(cluster, { c: '3', z: '9' });
-    expect([...(await workers.get().context(callOf())).catalog.queries.values()]).toMatchObject([{ plan: { version: 3 } }]);
+    expect([...(await workers.get().context(callOf())).catalog.queries.values()]).toMatchObject([{ revision: 1 }]);
     expect(await warningsOf(workers, `DROP TABLE out DELETE TOPIC; CREATE ${sums('WHERE v > 2')}`)).toBe('');
     await reach(cluster, { c: '3' });
   }));
@@ -146,18 +146,4 @@ it('corrects the windows that are in the state, and leaves older ones', () =>
     expect(await rowsIn(cluster)).toEqual({ o: '1', b: '2', c: '3' });
     await warningsOf(workers, `DROP TABLE out; ${windows('HAVING SUM(v) > 2')}`);
     await reach(cluster, { c: '3' });
-  }));
-
-it('says what a declaration changes for a topic with records, and its advice brings them back', () =>
-  withWorkers(1, async (workers, cluster) => {
-    const messagesOf = async (script: string) => JSON.stringify(await workers.run(script));
-    expect(await messagesOf("CREATE STREAM e (v INT) WITH (KAFKA_TOPIC='e', VALUE_FORMAT='JSON', PARTITIONS=1);")).not.toMatch(/follow/);
-    const declared = await messagesOf(
-      `${SOURCES} DROP STREAM s; CREATE STREAM s (k STRING, v INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');`,
-    );
-    expect(declared).toMatch(/Queries of S now follow ksqlDB's rules/);
-    expect(await messagesOf('CREATE STREAM nothing AS SELECT * FROM e;')).not.toMatch(/skips/);
-    expect(await messagesOf(`CREATE ${sums()}`)).toMatch(/skips the present records of S, as in ksqlDB/);
-    await workers.run(`DROP TABLE out; CREATE ${sums()}`, { settings: EARLIEST });
-    await reach(cluster, { a: '1', b: '2', c: '3' });
   }));

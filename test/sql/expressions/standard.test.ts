@@ -1,5 +1,5 @@
-import { beforeAll, expect, test } from 'vitest';
-import { collected, textOf, World } from '../pull/world.ts';
+import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { collected, KSQLDB, textOf, World } from '../pull/world.ts';
 import { table } from './run.ts';
 
 // These four tables have the answers of PostgreSQL 18, without trailing zeros. `!` is a counted failure, where PostgreSQL has an error.
@@ -218,7 +218,9 @@ test.each(
     ns ILIKE 'a%' OR paid → true
     CASE WHEN paid THEN qty ELSE 1e0 END → 7
     CAST('2026-01-01 10:00' AS TIMESTAMP) + qty * INTERVAL '1 day' → 2026-01-08 10:00:00+00`),
-)('on a declared stream, %s is %s', async (expression, expected) => {
+)("by ksqlDB's rules, %s is %s", async (expression, expected) => {
+  await world.run(KSQLDB);
+  onTestFinished(async () => void (await world.run("UNSET 'flotilla.sql.dialect';")));
   expect(await answerOf(expression, 'declared')).toBe(expected);
 });
 
@@ -244,31 +246,21 @@ test.each(
   await expect(answerOf(expression)).rejects.toThrow(expected);
 });
 
-test('what a query reads chooses its dialect, unless the setting does', async () => {
+test("a query has PostgreSQL's dialect whatever it reads, unless its session names ksqlDB's", async () => {
   const own = new World();
   const dialectOf = async (sql: string) => (await own.plan(sql)).dialect;
   await own.run("CREATE STREAM declared (n INT) WITH (KAFKA_TOPIC='t', VALUE_FORMAT='JSON');");
   own.put('t', { value: { n: 1 } });
   await own.run(`
-    CREATE STREAM child AS SELECT n FROM t;
-    CREATE STREAM grandchild AS SELECT n FROM child;
-    CREATE STREAM copy AS SELECT n FROM declared;
     SET 'flotilla.sql.dialect' = 'ksqldb';
     CREATE STREAM chosen AS SELECT n FROM t;
     UNSET 'flotilla.sql.dialect';
     CREATE OR REPLACE STREAM chosen AS SELECT n FROM t WHERE n > 0;`);
-  for (const [sql, expected] of table(`
-    SELECT n FROM t → postgresql
-    SELECT n FROM grandchild → postgresql
-    SELECT n FROM declared WHERE n IN (SELECT n FROM t) → postgresql
-    WITH t AS (SELECT n FROM t) SELECT n FROM t → postgresql
-    SELECT 1 → postgresql
-    SELECT n FROM copy → ksqldb
-    SELECT n FROM chosen → ksqldb
-    WITH t AS (SELECT n FROM declared) SELECT n FROM t → ksqldb`))
-    expect(await dialectOf(sql), sql).toBe(expected);
-  await own.run("SET 'flotilla.sql.dialect' = 'PostgreSQL';");
-  expect(await dialectOf('SELECT n FROM declared')).toBe('postgresql');
+  expect(own.context.catalog.creatorOf('CHOSEN')?.plan.dialect).toBe('ksqldb');
+  const queries = ['SELECT 1', ...['t', 'declared', 'chosen'].map((name) => `SELECT n FROM ${name}`)];
+  for (const sql of queries) expect(await dialectOf(sql), sql).toBe('postgresql');
+  await own.run("SET 'flotilla.sql.dialect' = 'ksqlDB';");
+  for (const sql of queries) expect(await dialectOf(sql), sql).toBe('ksqldb');
 });
 
 test('a filter that estimates a quotient or a time finds the rows that the exact value does', async () => {

@@ -5,7 +5,7 @@ import type { Source } from '../../../src/sql/catalog/source.ts';
 import { describeCapturedTable } from '../../../src/sql/guess/captured-table.ts';
 import { Planner } from '../../../src/sql/pull/plan/planner.ts';
 import { planSelect } from '../../../src/sql/pull/plan/select.ts';
-import { sourcesReadBy } from '../../../src/sql/statements/dialect.ts';
+import { sourcesReadBy } from '../../../src/sql/statements/query-sources.ts';
 import { type ResolveOptions, resolveQuery, resolveUndeclaredSource } from '../../../src/sql/statements/resolve.ts';
 import { Session } from '../../../src/sql/statements/session.ts';
 import type { StatementOf } from '../../../src/sql/syntax/tree.ts';

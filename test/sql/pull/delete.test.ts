@@ -6,7 +6,8 @@ test.each([
   ["WHERE city = 'Oslo'", 2, 'ann'],
   ["WHERE city = 'Rome'", 0, 'ann, bob, cat'],
   ['WHERE age + 1 > 0', 2, 'cat'],
-  ['WHERE users.id NOT IN (SELECT user_id FROM orders)', 1, 'ann, bob'],
+  ['WHERE users.id NOT IN (SELECT user_id FROM orders)', 0, 'ann, bob, cat'],
+  ['WHERE users.id NOT IN (SELECT user_id FROM orders WHERE user_id IS NOT NULL)', 1, 'ann, bob'],
   ['WHERE RANDOM() < 2', 3, ''],
   ['', 3, ''],
 ])('DELETE FROM users %s', async (where, count, left) => {

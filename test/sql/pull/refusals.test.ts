@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import type { SqlError } from '../../../src/sql/errors.ts';
 import { MAX_SELECTS } from '../../../src/sql/pull/plan/planner.ts';
 import { upTo } from '../../seeds.ts';
-import { SHOP, World } from './world.ts';
+import { KSQLDB, SHOP, World } from './world.ts';
 
-const world = await World.of(SHOP);
+const world = await World.of(KSQLDB + SHOP);
 
 // The marks show the place.
 test.each([

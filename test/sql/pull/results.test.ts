@@ -1,7 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { collected, SHOP, textOf, World } from './world.ts';
+import { collected, KSQLDB, SHOP, textOf, World } from './world.ts';
 
 const world = await World.of(SHOP);
+const ksqldb = await World.of(KSQLDB + SHOP);
 
 type Cases = [sql: string, rows: string][];
 
@@ -10,7 +11,7 @@ const ROWS: Cases = [
   ['SELECT 1 WHERE 1 = 2', ''],
   ['SELECT * FROM orders LIMIT 2', '1 ann 10 [a b], 2 bob 30 [b]'],
   ['SELECT id, ROWTIME, ROWPARTITION, ROWOFFSET FROM orders WHERE amount > 20', '2 2000 0 1, 4 9000 0 3'],
-  ['SELECT id FROM orders WHERE NOT (amount > 10)', '1, 5, 6'],
+  ['SELECT id FROM orders WHERE NOT (amount > 10)', '1, 6'],
   ['SELECT id FROM orders LIMIT 3 OFFSET 2', '3, 4, 5'],
   ['SELECT id FROM orders OFFSET 5', '6'],
   ['SELECT id FROM orders LIMIT 1 OFFSET 6', ''],
@@ -25,7 +26,7 @@ const ROWS: Cases = [
 
 const ORDER: Cases = [
   ['SELECT id FROM orders ORDER BY amount', '1, 6, 3, 2, 4, 5'],
-  ['SELECT id FROM orders ORDER BY amount DESC', '2, 4, 3, 1, 6, 5'],
+  ['SELECT id FROM orders ORDER BY amount DESC', '5, 2, 4, 3, 1, 6'],
   ['SELECT id FROM orders ORDER BY amount DESC NULLS FIRST, id DESC LIMIT 2 OFFSET 1', '4, 2'],
   ['SELECT id FROM orders ORDER BY amount LIMIT 1', '1'],
   ['SELECT -id AS id FROM orders ORDER BY id LIMIT 2', '-6, -5'],
@@ -38,14 +39,14 @@ const ORDER: Cases = [
 ];
 
 const GROUPS: Cases = [
-  ['SELECT user_id, COUNT(*), SUM(amount) FROM orders GROUP BY user_id', 'ann 3 40, bob 1 30, null 1 30, eve 1 0'],
+  ['SELECT user_id, COUNT(*), SUM(amount) FROM orders GROUP BY user_id', 'ann 3 40, bob 1 30, null 1 30, eve 1 null'],
   ['SELECT user_id FROM orders GROUP BY 1', 'ann, bob, null, eve'],
   ['SELECT id % 2 AS odd, MAX(id) FROM orders GROUP BY odd', '1 5, 0 6'],
   ['SELECT amount / 20 AS amount, COUNT(*) FROM orders WHERE id < 5 GROUP BY amount', '0 1, 1 2, 1 1'],
   ['SELECT * FROM users GROUP BY 3, 2, 1 LIMIT 1', 'ann Lima 10'],
   ['SELECT id % 2 + 1 FROM orders GROUP BY id % 2', '2, 1'],
   ['SELECT COUNT(*), COUNT(amount), MIN(amount), AVG(amount) FROM orders', '6 5 10 20'],
-  ['SELECT COUNT(*), MAX(amount), SUM(amount) FROM orders WHERE id > 9', '0 null 0'],
+  ['SELECT COUNT(*), MAX(amount), SUM(amount) FROM orders WHERE id > 9', '0 null null'],
   ['SELECT COUNT(*) FROM orders WHERE id > 9 GROUP BY user_id', ''],
   ['SELECT COUNT(*)', '1'],
   [
@@ -102,7 +103,6 @@ const JOINS: Cases = [
   ["SELECT o.id, v.id FROM orders o JOIN users u ON o.user_id = u.id JOIN users v ON v.city = u.city WHERE u.id = 'bob'", '2 bob, 2 cat'],
   ['SELECT ROWKEY FROM orders o FULL JOIN users u ON o.user_id = u.id WHERE o.id IS NULL OR u.id IS NULL', 'null, eve, cat'],
   ['SELECT COUNT(*) FROM (SELECT 0e0 AS x FROM users LIMIT 1) a JOIN (SELECT -0e0 AS x FROM users LIMIT 1) b ON a.x = b.x', '1'],
-  ['SELECT COUNT(*) FROM (SELECT SQRT(-1) AS x FROM users) a JOIN (SELECT SQRT(-1) AS x FROM users) b ON a.x = b.x', '0'],
 ];
 
 const SUBQUERIES: Cases = [
@@ -112,13 +112,13 @@ const SUBQUERIES: Cases = [
   ['WITH a AS (SELECT id FROM orders WHERE id < 3), b AS (SELECT id + 1 AS id FROM a) SELECT * FROM a JOIN b ON a.id = b.id', '2 2'],
   ['WITH orders AS (SELECT id FROM orders LIMIT 1) SELECT * FROM orders', '1'],
   ["SELECT id FROM orders WHERE user_id IN (SELECT id FROM users WHERE city = 'Oslo')", '2'],
-  ['SELECT id FROM orders WHERE amount NOT IN (SELECT age FROM users)', '3, 5'],
+  ['SELECT id FROM orders WHERE amount NOT IN (SELECT age FROM users)', ''],
   ['SELECT id FROM users WHERE age IN (SELECT id * 2.5 FROM orders)', 'ann'],
   ['SELECT id FROM orders WHERE amount = (SELECT MAX(amount) FROM orders WHERE amount < (SELECT MAX(age) FROM users))', '3'],
   ['SELECT (SELECT id FROM users WHERE age > 99), EXISTS (SELECT * FROM users), EXISTS (SELECT 1 WHERE false)', 'null true false'],
   ['SELECT (SELECT 1) IN (SELECT id FROM orders)', 'true'],
   ['SELECT user_id, COUNT(*) AS n FROM orders GROUP BY 1 HAVING n IN (SELECT 3)', 'ann 3'],
-  ['SELECT amount IN (SELECT age FROM users) AS known, COUNT(*) FROM orders GROUP BY known', 'true 4, false 2'],
+  ['SELECT amount IN (SELECT age FROM users) AS known, COUNT(*) FROM orders GROUP BY known', 'true 4, null 2'],
   ['SELECT TRANSFORM(ARRAY[1], x => x + (SELECT COUNT(*) FROM users))', '[4]'],
   ['SELECT EXPLODE((SELECT COLLECT_SET(city) FROM users))', 'Lima, Oslo'],
 ];
@@ -140,6 +140,19 @@ const OVER: Cases = [
   ['SELECT EXPLODE(tags), COUNT(*) OVER () FROM orders WHERE id = 1', 'a 1, b 1'],
 ];
 
+test.each<Cases[number]>([
+  ['SELECT id FROM orders WHERE NOT (amount > 10)', '1, 5, 6'],
+  ['SELECT id FROM orders ORDER BY amount DESC', '2, 4, 3, 1, 6, 5'],
+  ['SELECT user_id, COUNT(*), SUM(amount) FROM orders GROUP BY user_id', 'ann 3 40, bob 1 30, null 1 30, eve 1 0'],
+  ['SELECT COUNT(*), MAX(amount), SUM(amount) FROM orders WHERE id > 9', '0 null 0'],
+  ['SELECT COUNT(*) FROM (SELECT SQRT(-1) AS x FROM users) a JOIN (SELECT SQRT(-1) AS x FROM users) b ON a.x = b.x', '0'],
+  ['SELECT id FROM orders WHERE amount NOT IN (SELECT age FROM users)', '3, 5'],
+  ['SELECT amount IN (SELECT age FROM users) AS known, COUNT(*) FROM orders GROUP BY known', 'true 4, false 2'],
+])("by ksqlDB's rules: %s", async (sql, expected) => {
+  const { rows, failedRows } = await ksqldb.query(sql);
+  expect([textOf(rows), failedRows]).toEqual([expected, 0]);
+});
+
 describe.each(Object.entries({ ROWS, ORDER, GROUPS, WINDOWS, JOINS, SUBQUERIES, OVER }))('%s', (_, cases) => {
   test.each(cases)('%s', async (sql, expected) => {
     const { rows, failedRows } = await world.query(sql);
@@ -159,8 +172,8 @@ test.each([
   expect(columns.map(({ name, isKey }) => name + (isKey ? '*' : '')).join(' ')).toBe(expected);
 });
 
-test('a row on which expressions fail counts once, and continues with nulls', async () => {
-  const { rows, failedRows, firstFailure } = await world.query('SELECT amount + 1, amount * 2 FROM orders WHERE id > 3');
+test("by ksqlDB's rules, a row on which expressions fail counts once, and continues with nulls", async () => {
+  const { rows, failedRows, firstFailure } = await ksqldb.query('SELECT amount + 1, amount * 2 FROM orders WHERE id > 3');
   expect([textOf(rows), failedRows, firstFailure]).toEqual(['31 60, null null, 11 20', 1, '+ got a null.']);
 });
 
@@ -168,7 +181,7 @@ test.each([
   ['SELECT (SELECT id FROM users)', 'gave several rows'],
   ['SELECT SUM(CAST(amount AS DECIMAL(2, 0))) FROM orders', 'An aggregate failed'],
 ])('%s stops', async (sql, message) => {
-  await expect(world.query(sql)).rejects.toMatchObject({ code: 'QUERY_FAILED', message: expect.stringContaining(message) });
+  await expect(ksqldb.query(sql)).rejects.toMatchObject({ code: 'QUERY_FAILED', message: expect.stringContaining(message) });
 });
 
 test('one plan can run twice concurrently', async () => {

@@ -199,6 +199,8 @@ export class World implements PullDataSource {
   }
 }
 
+export const KSQLDB = "SET 'flotilla.sql.dialect' = 'ksqldb';";
+
 /** A shop: six orders, one of them without a user, and three users. */
 export const SHOP = `
   CREATE STREAM orders (id INT KEY, user_id STRING, amount INT, tags ARRAY<STRING>) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');

@@ -18,7 +18,7 @@ it('runs a script, and answers each statement that has a result', () =>
       '@type': 'currentStatus',
       statementText: TOTALS,
       commandId: 'table/`TOTALS`/create',
-      warnings: [{ message: has('a null in GROUP BY') }, { message: has('skips the present records of ORDERS') }],
+      warnings: [],
       commandStatus: { status: 'SUCCESS', message: 'Created query with ID CTAS_TOTALS_0', queryId: 'CTAS_TOTALS_0' },
       commandSequenceNumber: expect.toSatisfy((number: number) => number > stream.commandSequenceNumber),
     });
@@ -30,7 +30,7 @@ it('runs a script, and answers each statement that has a result', () =>
       { '@type': 'warning_entity' },
       { '@type': 'currentStatus' },
       { commandId: 'terminate/ALL/execute' },
-      { commandStatus: { message: 'Deleted 0 rows.' }, commandSequenceNumber: -1 },
+      { commandStatus: { message: 'Deleted 1 row.' }, commandSequenceNumber: -1 },
     ]);
   }));
 
@@ -97,7 +97,7 @@ it('answers SHOW and DESCRIBE', () =>
     await client.admin.createTopic({ name: 'Raw', partitions: 2 });
     await client.producer().send('Raw', { value: '{"x": true}' });
     await client.subscribe('Raw', { group: 'readers', from: 'beginning' })[Symbol.asyncIterator]().next();
-    await cluster.until(async () => (await site.ksql('DESCRIBE totals EXTENDED;'))[0].sourceDescription.statistics.includes('messages: 1'));
+    await cluster.until(async () => (await site.ksql('DESCRIBE totals EXTENDED;'))[0].sourceDescription.statistics.includes('messages: 2'));
     const query = { id: 'CTAS_TOTALS_0', queryString: TOTALS, sinks: ['TOTALS'], queryType: 'PERSISTENT', statusCount: { RUNNING: 1 } };
     const price = { name: 'PRICE', schema: { type: 'DECIMAL', parameters: { precision: 22, scale: 2 } }, typeText: 'DECIMAL(22, 2)' };
     const cases: Record<string, object> = {
@@ -173,7 +173,7 @@ it('explains what a query stores, and where its rows move', () =>
       '        INNER JOIN ON ORDERS.N = SHOPS.N [repartitions: the left side]',
       '          READ STREAM ORDERS (topic orders)',
       '          READ TABLE SHOPS (topic shops) [stores: the latest row of each key]',
-      'Dialect: ksqldb',
+      'Dialect: postgresql',
     ]);
     const expressions = [
       "CASE WHEN ID IS NULL THEN 'it''s' ELSE NULL END",

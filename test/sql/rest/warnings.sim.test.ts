@@ -28,7 +28,7 @@ it('says that a table has stopped or lacks rows, and that a query has failed on 
     await cluster.until(() => expectWarnings(pull));
     const pushed = await site.follow('POST /query-stream', {
       sql: 'SELECT * FROM sums EMIT CHANGES;',
-      properties: { [DETAILS_PROPERTY]: true },
+      properties: { [DETAILS_PROPERTY]: true, 'auto.offset.reset': 'latest' },
     });
     await site.ksql('PAUSE CSAS_COPY_0;');
     await expectWarnings(pull, 'a query upstream is paused');
@@ -40,7 +40,7 @@ it('says that a table has stopped or lacks rows, and that a query has failed on 
     await site.parts.client.producer().send('COPY', { key: 'a', value: '{' });
     await cluster.until(() => expectWarnings(pull, 'its query CTAS_SUMS_1 has skipped or lost 1 record.'));
     await expectWarnings('SELECT SUM(n) FROM copy;', 'failed on 1 row');
-    const described = { id: 'CTAS_SUMS_1', tasks: [{ failed: 1 }] };
+    const described = { id: 'CTAS_SUMS_1', tasks: [{ failed: 0 }, { failed: 1 }] };
     const counts = [{ queryDescriptions: [{ id: 'CSAS_COPY_0' }, described, { queryType: 'PUSH' }] }, { queryDescription: described }];
     await cluster.until(async () => expect(await site.ksql('SHOW QUERIES EXTENDED; EXPLAIN CTAS_SUMS_1;')).toMatchObject(counts));
     const failing = 'SELECT n / 0 FROM orders EMIT CHANGES LIMIT 1;';

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Catalog } from '../../../src/sql/catalog/catalog.ts';
 import { isHidden } from '../../../src/sql/cluster/rights.ts';
+import { PLAN_VERSION } from '../../../src/sql/plan/steps.ts';
 import { worldOf } from '../oracle/oracle.ts';
 import { entriesAfter, planIn, resume, type Snapshot } from './snapshots.ts';
 
@@ -29,26 +30,17 @@ test('a plan of a later release is refused', async () => {
   await expect(resume({ ...snapshot, plan: { ...snapshot.plan, version: 1_000 } })).rejects.toThrow(/Upgrade this worker/);
 });
 
-test('a statement with nothing new is planned as in the first release, and any other has a later version', async () => {
-  const newest = new Map(snapshots.map((snapshot) => [snapshot.statement, snapshot.plan]));
-  // Sources have gained their declarer, which changes no result.
-  const stepsOf = (root: unknown) =>
-    JSON.parse(JSON.stringify(root, (name, value) => (['declarer', 'owner'].includes(name) ? undefined : value)));
-  for (const [statement, stored] of newest) {
-    const plan = planIn(await entriesAfter(statement));
-    expect(plan.version, statement).toBe(stored.version);
-    if (stored.version === 1) expect(stepsOf(plan.root), statement).toEqual(stepsOf(stored.root));
-  }
+test('a new plan has the newest version, which older workers refuse', async () => {
+  expect(planIn(await entriesAfter('CREATE STREAM o AS SELECT * FROM a;')).version).toBe(PLAN_VERSION);
 });
 
 test('a query that is replaced keeps its rules', async () => {
   const { statement, plan } = snapshots.find((each) => each.plan.version === 1 && each.statement.includes('JSON_RECORDS'))!;
-  const entries = await entriesAfter(statement);
+  const entries = await entriesAfter(`SET 'flotilla.sql.dialect' = 'ksqldb'; ${statement}`);
   const replaced = async () => planIn(await entriesAfter(statement.replace('CREATE', 'CREATE OR REPLACE'), entries));
-  expect(await replaced()).toMatchObject({ version: 2, rules: 2 });
+  expect(await replaced()).toMatchObject({ rules: 2 });
   for (const [key, entry] of entries) if ('query' in entry) entries.set(key, { ...entry, query: { ...entry.query, plan } });
-  const { version, rules } = await replaced();
-  expect([version, rules]).toEqual([1, undefined]);
+  expect((await replaced()).rules).toBeUndefined();
 });
 
 test('a source that an older worker would misread has a topic that it refuses', async () => {
@@ -65,7 +57,8 @@ test("a query of version 2 that is replaced keeps its order of texts and its top
     if (name === 'plan') return { ...value, version: plan.version };
     return value?.type?.collation === undefined ? value : value.args[0];
   });
-  expect(planIn(await entriesAfter(ordered.replace('CREATE', 'CREATE OR REPLACE'), JSON.parse(older))).version).toBe(plan.version);
+  const replaced = planIn(await entriesAfter(ordered.replace('CREATE', 'CREATE OR REPLACE'), JSON.parse(older)));
+  expect(JSON.stringify(replaced)).not.toMatch(/collation|hasNullKey/);
 });
 
 test("jsonb's keys sort by code points, except in a group's key and in a plan that was stored without that order", async () => {

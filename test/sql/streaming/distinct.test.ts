@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest';
 import type { Plan } from '../../../src/sql/plan/steps.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
+import { KSQLDB } from '../pull/world.ts';
 import { entriesAfter, planIn, resume, type Snapshot } from '../stored/snapshots.ts';
 import { type Input, json, outcome } from './run.ts';
 
@@ -74,7 +75,7 @@ test("the values follow a table's updates and deletes", async () => {
     below(120).map((id) => recordOf([id, null])),
     changed.stores,
   );
-  expect([emptied.last, emptied.members]).toEqual([expected([]), 0]);
+  expect([emptied.last, emptied.members]).toEqual([{ C: 0, T: null }, 0]);
 });
 
 test('a row on which another aggregate fails leaves no value behind', async () => {
@@ -88,7 +89,7 @@ test('a row on which another aggregate fails leaves no value behind', async () =
 });
 
 test('a large group of an earlier release moves to the store with its next row', async () => {
-  const plan = await planOf('CREATE TABLE o AS SELECT k, COUNT(DISTINCT n) AS c FROM a GROUP BY k;');
+  const plan = await planOf(`${KSQLDB} CREATE TABLE o AS SELECT k, COUNT(DISTINCT n) AS c FROM a GROUP BY k;`);
   const released = JSON.stringify([[below(100).map((n) => [n, n + 1]), below(100).map(() => 1), 100]]);
   const { values, members } = await run(plan, [visit(99), visit(100), visit(0)], { 'aggregate-1': [['t1', `0:${released}`]] });
   expect([values, members]).toEqual([[{ C: 100 }, { C: 101 }, { C: 101 }], 101]);

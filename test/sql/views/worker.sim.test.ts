@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { Row } from '../../../src/sql/types.ts';
 import { exampleOf } from '../../streams/manual.ts';
-import { sleep, withWorkers } from '../cluster/workers.ts';
+import { LATEST, sleep, withWorkers } from '../cluster/workers.ts';
 import { withSite } from '../rest/site.ts';
 
 const TOTALS = `
@@ -114,7 +114,7 @@ it('answers by key on each worker as soon as it is created, and says which row a
   withWorkers(2, async (workers) => {
     await workers.run(TOTALS);
     for (const on of [1, 2]) expect(await workers.rows("SELECT total FROM totals WHERE customer = 'ada';", { on })).toEqual([[35]]);
-    const { batches } = await workers.open('SELECT * FROM totals EMIT CHANGES LIMIT 1;');
+    const { batches } = await workers.open('SELECT * FROM totals EMIT CHANGES LIMIT 1;', { settings: LATEST });
     await workers.run('DELETE FROM orders WHERE id = 2;');
     const deleted: Row[] = [];
     for await (const { rows, tombstones } of batches) deleted.push(...rows.filter((_, at) => tombstones?.has(at)));

@@ -125,16 +125,6 @@ test('a persistent query computes aggregates with clauses across restarts', asyn
 });
 
 test.each([
-  ['COUNT(id)', 1],
-  ['COUNT(DISTINCT id)', 4],
-  ['COUNT(*) FILTER (WHERE id > 1)', 2],
-  ['MAX(LOWER(user_id))', 2],
-])('a plan with %s has the version %i, so that an older worker runs only what it can', async (item, version) => {
-  const world = await World.of(`${SHOP} CREATE TABLE t AS SELECT user_id, ${item} FROM orders GROUP BY user_id;`);
-  expect([...world.context.catalog.queries.values()].map(({ plan }) => plan.version)).toEqual([version]);
-});
-
-test.each([
   ['LOWR(name)', 'Did you mean LOWER?'],
   ['TOWER(name)', /^There is no function TOWER\.$/],
   ["DATE_TRUNC('day', ms)", 'FROM_UNIXTIME makes a TIMESTAMP of milliseconds'],

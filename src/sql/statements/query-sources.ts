@@ -1,22 +1,8 @@
-/** Chooses whose rules a statement follows where ksqlDB and PostgreSQL disagree. */
+/** Finds the streams, tables and topics that a query reads. */
 import type { Source } from '../catalog/source.ts';
-import type { Dialect } from '../expressions/checked.ts';
 import type { Resolve } from '../plan/query.ts';
-import type { Plan } from '../plan/steps.ts';
 import type { Expression, Query } from '../syntax/tree.ts';
 import { partsOf } from '../syntax/walk.ts';
-import { dialectOf, type StatementContext } from './context.ts';
-
-/**
- * Chooses a query's dialect. Unless the settings name one, it is ksqlDB's if the query reads only sources that were declared in that
- * dialect. With OR REPLACE it is the dialect of the `replaced` plan, because that plan's state and columns depend on it.
- */
-export function queryDialectOf(query: Query, resolve: Resolve, context: StatementContext, replaced?: Plan): Dialect {
-  if (replaced !== undefined) return dialectOf(context, replaced.dialect);
-  const sources = sourcesReadBy(query, resolve);
-  const isOfKsqldb = sources.size > 0 && [...sources].every(({ statement, dialect }) => statement !== '' && dialect !== 'postgresql');
-  return dialectOf(context, isOfKsqldb ? 'ksqldb' : 'postgresql');
-}
 
 export function sourcesReadBy(query: Query, resolve: Resolve): Set<Source> {
   return sourcesIn(query, new Map(), resolve);
