@@ -47,7 +47,7 @@ function findSharedKeys(plugins: readonly Plugin[]): SharedKeys[] {
   const groups = new Map<string, SharedKeys>();
   for (const [key, setting] of plugins.flatMap(({ config }) => Object.entries<Setting>(config))) {
     const sharers = plugins.filter(({ config }) => hasSameKey(config, key, setting));
-    if (sharers.length < 2) continue;
+    if (sharers.length < 2 || setting.type === 'retired') continue;
     const title = `Shared by ${new Intl.ListFormat('en-GB').format(sharers.map(({ name }) => name))}`;
     groups.set(title, { title, plugins: sharers, settings: { ...groups.get(title)?.settings, [key]: setting } });
   }
@@ -116,7 +116,7 @@ function section(title: string, text: string, settings: Settings, links = ''): s
   const all = Object.entries(settings);
   const ignored = all.filter(([, { type }]) => type === 'ignored').map(([key]) => named(key));
   const rows = all
-    .filter(([, { type }]) => type !== 'ignored')
+    .filter(([, { type }]) => type !== 'ignored' && type !== 'retired')
     .sort(([, a], [, b]) => Number(a.type === 'unsupported') - Number(b.type === 'unsupported'))
     .map(([key, setting]) => formatRow(key, setting));
   const blocks = [

@@ -18,6 +18,7 @@ import {
   STREAM_KEYS,
   tableKeys,
 } from '../common/debezium/keys.ts';
+import { NULL_DEFAULTS_KEYS } from '../common/debezium/resync/corrections.ts';
 import { choice, flag, grouped, ignored, notEmpty, patterns, text, unsupported } from '../common/debezium/settings.ts';
 import type { SslMode } from '../common/mysql/session.ts';
 
@@ -127,10 +128,7 @@ const TYPES = grouped('Types', {
   'binary.handling.mode': choice(BINARY_MODES, 'The form of BINARY, VARBINARY and BLOB.'),
   'column.propagate.source.type': patterns('The columns whose schemas name their type in MySQL, as database.table.column.'),
   'datatype.propagate.source.type': patterns('The types that schemas name, as database.table.TYPE.'),
-  'nullable.defaults.enabled': flag(
-    true,
-    "Whether a nullable column's schema has its default, which converters, transforms and sinks put in place of NULL.",
-  ),
+  ...NULL_DEFAULTS_KEYS,
   'event.converting.failure.handling.mode': choice(
     ['warn', 'fail', 'skip'],
     'What a value does that its schema cannot hold, such as a TIME of 25 hours in the mode connect. With warn and skip it becomes null.',

@@ -8,7 +8,6 @@ import { FORBIDDEN, MISSING } from './describe.ts';
 import { dottedName, type Filters, inSchema, recordKeyOf } from './filters.ts';
 import { fetchBinlogStatus, queryWithFallback, type Server } from './server.ts';
 import type { Session } from './session.ts';
-import { convertDefault } from './types/defaults.ts';
 
 /** The connector's setup that the checks examine. */
 export interface CheckSubject {
@@ -80,14 +79,6 @@ const TABLE_CHECKS: readonly Check<Table>[] = [
 
 /** The checks of columns, most serious first. */
 const COLUMN_CHECKS: readonly Check<Column>[] = [
-  {
-    id: 'defaults',
-    key: 'nullable.defaults.enabled',
-    affects: (column, { config }) => column.nullable && convertDefault(column, config) !== undefined,
-    message: (columns) =>
-      `A NULL in ${columns} becomes the column's default, or 1970 for CURRENT_TIMESTAMP, unless each step has ` +
-      'replace.null.with.default=false. Set nullable.defaults.enabled=false.',
-  },
   {
     id: 'unsigned',
     key: 'bigint.unsigned.handling.mode',

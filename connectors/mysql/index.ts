@@ -1,6 +1,7 @@
 /** Change data capture for MySQL and MariaDB. docs/connect/mysql-changes.md is its manual. Start reading at `capture.ts`. */
 import { defineSource } from 'flotilla/connect';
 import { isSnapshotPartition, signalProblem, snapshotOffsetProblem } from '../common/debezium/incremental/keys.ts';
+import { withRevision } from '../common/debezium/resync/corrections.ts';
 import { isTopicPartition, topicOffsetProblem, withTopicNames } from '../common/debezium/topic-names.ts';
 import { capture } from './capture.ts';
 import { checkConfig, SETTINGS, takesSnapshots } from './config.ts';
@@ -23,7 +24,7 @@ function define(connector: Flavor, product: string, className: string) {
     // The server disconnects a reader when another one comes with its id.
     claims: ({ 'snapshot.mode': mode, 'database.server.id': id, 'database.hostname': host, 'database.port': port }) =>
       mode === 'initial_only' || id === undefined ? [] : [{ key: 'database.server.id', what: `the server id ${id} at ${host}:${port}` }],
-    read: (context) => withTopicNames(context, (topics) => capture(context, connector, topics)),
+    read: (context) => withTopicNames(context, (topics) => withRevision(context, capture(context, connector, topics))),
     checkSignal: signalProblem,
     checkOffset(partition, offset, { 'topic.prefix': server }) {
       if (isSnapshotPartition(partition, server)) return snapshotOffsetProblem(offset);

@@ -19,6 +19,7 @@ import {
   tableKeys,
   WAITS_OUT,
 } from '../common/debezium/keys.ts';
+import { NULL_DEFAULTS_KEYS } from '../common/debezium/resync/corrections.ts';
 import { choice, flag, grouped, ignored, notEmpty, patterns, text, unsupported } from '../common/debezium/settings.ts';
 import { TIME_MODES } from '../common/debezium/times.ts';
 import { SSL_MODES } from '../common/postgresql/tls.ts';
@@ -130,10 +131,7 @@ const TYPES = grouped('Types', {
     default: [],
     doc: "The types whose values are PostgreSQL's own text, by their names in pg_type, such as varbit,timetz,_int4.",
   },
-  'nullable.defaults.enabled': flag(
-    true,
-    "Whether a nullable column's schema has its default, which converters, transforms and sinks put in place of NULL.",
-  ),
+  ...NULL_DEFAULTS_KEYS,
   'unavailable.value.placeholder': {
     type: 'string',
     default: '__debezium_unavailable_value',

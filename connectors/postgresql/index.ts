@@ -1,6 +1,7 @@
 /** Change data capture for PostgreSQL. docs/connect/postgresql-changes.md is its manual, and `capture.ts` is the place to start reading. */
 import { defineSource } from 'flotilla/connect';
 import { isSnapshotPartition, signalProblem, snapshotOffsetProblem } from '../common/debezium/incremental/keys.ts';
+import { withRevision } from '../common/debezium/resync/corrections.ts';
 import { isTopicPartition, topicOffsetProblem, withTopicNames } from '../common/debezium/topic-names.ts';
 import { capture } from './capture.ts';
 import { checkConfig, SETTINGS } from './config.ts';
@@ -21,7 +22,7 @@ export const postgresqlChanges = defineSource({
   // Claims the slot, because a second connector that used it would consume the changes while the first is stopped.
   claims: ({ 'snapshot.mode': mode, 'slot.name': slot, 'database.hostname': host, 'database.port': port }) =>
     mode === 'initial_only' ? [] : [{ key: 'slot.name', what: `the replication slot ${slot} at ${host}:${port}` }],
-  read: (context) => withTopicNames(context, (topics) => capture(context, topics)),
+  read: (context) => withTopicNames(context, (topics) => withRevision(context, capture(context, topics))),
   checkSignal: signalProblem,
   checkOffset(partition, offset, { 'topic.prefix': server }) {
     if (isSnapshotPartition(partition, server)) return snapshotOffsetProblem(offset);

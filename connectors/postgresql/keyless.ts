@@ -2,18 +2,15 @@
  * Tables whose records have no key. Such a record replaces no earlier one, so a copy must get each row exactly once, and no resync can
  * repair it.
  */
-import type { Findings, Problem } from 'flotilla/connect';
+import type { Problem } from 'flotilla/connect';
 import { dotted } from '../common/debezium/filters.ts';
 import { formatNames } from '../common/names.ts';
 import { type Database, keyQuery, type ListedTable } from './catalog.ts';
 
 const ADVICE = 'Add a primary key, or name unique columns in message.key.columns.';
 
-/** Refuses tables without a key if the configuration promises to repair them. Otherwise it warns of them. */
-export async function checkKeys(
-  { sql, config, filters }: Database,
-  tables: readonly ListedTable[],
-): Promise<Record<keyof Findings, Problem[]>> {
+/** Warns of tables without a key. */
+export async function checkKeys({ sql, config, filters }: Database, tables: readonly ListedTable[]): Promise<Problem[]> {
   const unindexed = await sql.query<{ oid: number; columns: string[] }>(
     'read the keys of the tables',
     `SELECT given.oid, ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = given.oid AND attnum > 0 AND NOT attisdropped) AS columns
@@ -22,10 +19,8 @@ export async function checkKeys(
   );
   const columnsOf = new Map(unindexed.map(({ oid, columns }) => [oid, columns]));
   const keyless = tables.filter((table) => columnsOf.has(table.oid) && filters.key(table, columnsOf.get(table.oid) ?? []).length === 0);
-  if (keyless.length === 0) return { problems: [], warnings: [] };
-  const fact = `The records of ${formatNames(keyless.map(dotted))} have no key, so most copies can only append rows, and no resync can repair them.`;
-  if (config['resync.automatic'])
-    return { problems: [{ key: 'resync.automatic', message: `${fact} ${ADVICE} Or leave the table out.` }], warnings: [] };
+  if (keyless.length === 0) return [];
+  const fact = `The records of ${formatNames(keyless.map(dotted))} have no key, so most copies can only append rows. No resync can repair them, so a TRUNCATE or a migration stops the connector.`;
   const repeats = config['snapshot.mode'] === 'always' ? ' Each snapshot appends all rows again.' : '';
-  return { problems: [], warnings: [{ key: 'message.key.columns', message: `${fact}${repeats} ${ADVICE}` }] };
+  return [{ key: 'message.key.columns', message: `${fact}${repeats} ${ADVICE}` }];
 }

@@ -5,7 +5,6 @@ import { dotted } from '../common/debezium/filters.ts';
 import { formatNames } from '../common/names.ts';
 import { type Column, type ColumnType, type Database, type ListedTable, listColumns } from './catalog.ts';
 import { type Config, takesSnapshots } from './config.ts';
-import { convertDefault } from './types/defaults.ts';
 import { createCodec, isText, type TypeOptions } from './types/index.ts';
 
 /**
@@ -37,16 +36,6 @@ const LOSSES: readonly LossCheck[] = [
     affects: ({ type }, options) => createCodec(type, options) === undefined,
     message: (columns) =>
       `Records lack ${columns}, whose type is unknown. Name the type in text.types, or set include.unknown.datatypes=true.`,
-  },
-  {
-    key: 'nullable.defaults.enabled',
-    affects(column, options) {
-      const codec = createCodec(column.type, options);
-      return column.isOptional && codec !== undefined && convertDefault(column, codec, options.config) !== undefined;
-    },
-    message: (columns) =>
-      `A NULL in ${columns} becomes the column's default, or 1970 for now(), unless each step has replace.null.with.default=false. ` +
-      'Set nullable.defaults.enabled=false.',
   },
   {
     key: 'decimal.handling.mode',

@@ -6,7 +6,7 @@
 import type { SourceBatch, SourceRecord } from 'flotilla/connect';
 import type { Int64 } from '../common/debezium/codec.ts';
 import { withStep } from '../common/debezium/incremental/snapshots.ts';
-import { mayContinueFromNow } from '../common/debezium/resync/lost-position.ts';
+import { isResyncOfAllPending } from '../common/debezium/resync/lost-position.ts';
 import { Decoder } from './decoder.ts';
 import { untilStandbysHaveAll } from './failover.ts';
 import { fetchHistory, openReplication } from './history.ts';
@@ -44,7 +44,7 @@ export async function* streamChanges(session: StreamSession, from: Position, unt
   let heartbeatMs = -Infinity;
   if (detector.isPending) replication.ping();
   // Let a waiting `connect resync --all` also cover the dropped tables that the first reading of the catalogs is about to mark.
-  let holdsSignals = detector.isPending && !config['resync.automatic'] && (await mayContinueFromNow(context));
+  let holdsSignals = detector.isPending && (await isResyncOfAllPending(context));
   for await (const messages of replication.batches()) {
     const now = events.readClock();
     const nowMs = context.clock.monotonicMs();

@@ -35,13 +35,12 @@ async function validateStream(context: Context<Config>, database: Database): Pro
   const slot = await findSlot(sql, config);
   const { tables, planned, lack, harm } = await planPublication(database);
   const captured = withoutOverlap(tables.filter(filters.table), planned.isViaRoot);
-  const keys = await checkKeys(database, captured);
+  const keyless = await checkKeys(database, captured);
   return {
     problems: [
       ...at('database.hostname', walLevelProblem(server)),
       ...at('database.user', await replicationProblem(context)),
       ...at('publication.autocreate.mode', harm),
-      ...keys.problems,
     ],
     warnings: [
       ...at('slot.name', slotWarning(config, slot)),
@@ -49,7 +48,7 @@ async function validateStream(context: Context<Config>, database: Database): Pro
       ...at('slot.failover', await failoverWarning(database, slot)),
       ...(await valueLosses(database, captured)),
       ...(await changeLosses(database, captured)),
-      ...keys.warnings,
+      ...keyless,
     ],
   };
 }

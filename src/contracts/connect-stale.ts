@@ -20,7 +20,7 @@ export type StaleOffset = {
   readonly isDropped?: true | undefined;
   /** The ids of the commands that wait for the table's resync. */
   readonly requestedBy?: readonly string[] | undefined;
-  /** Why the last resync has failed. It is not tried again until a command asks for it, or the table changes again. */
+  /** Why the last resync has failed. It is tried again when the task starts, a command asks for it, or the table changes again. */
   readonly failure?: string | undefined;
 };
 
@@ -177,19 +177,18 @@ export function resyncCommand(connector: string, tables: readonly string[], ...f
   return commandLine([`flotilla connect resync ${flags.join(' ')} `, ''], [connector, ...tables]);
 }
 
-/** Says how to repair the stale tables, and how to accept them as they are. */
+/** Says how the stale tables get repaired, and how to accept them as they are. */
 export function staleRemedy(connector: string, { count, tables }: StaleSummary): string {
+  const waiting = tables.filter(({ state, dropped }) => state === 'failed' || (dropped && state === 'stale'));
+  const named = (waiting.length > 0 ? waiting : tables).map(({ table }) => table);
   const command = (...flags: string[]) =>
-    count > TABLES_IN_COMMAND
-      ? resyncCommand(connector, [], ...flags, '--stale')
-      : resyncCommand(
-          connector,
-          tables.map(({ table }) => table),
-          ...flags,
-        );
-  const start = tables.some(({ state }) => state === 'failed') ? 'Fix what made the resync fail, and run' : 'To repair the copies, run';
-  const warning = tables.some(({ dropped }) => dropped) ? ' That empties the copies of a dropped table.' : '';
-  return `${start} \`${command()}\`.${warning} To keep the copies as they are, run \`${command('--accept')}\`.`;
+    count > TABLES_IN_COMMAND ? resyncCommand(connector, [], ...flags, '--stale') : resyncCommand(connector, named, ...flags);
+  const accept = `To keep the copies as they are, run \`${command('--accept')}\`.`;
+  if (waiting.length === 0)
+    return `The connector repairs the copies by itself, unless it or its snapshots are paused or stopped. ${accept}`;
+  const start = waiting.some(({ state }) => state === 'failed') ? 'Fix what made the resync fail, and run' : 'To repair the copies, run';
+  const warning = waiting.some(({ dropped }) => dropped) ? ' That empties the copies of a dropped table.' : '';
+  return `${start} \`${command()}\`.${warning} ${accept}`;
 }
 
 export function resyncLine({ table, tables, phase, rows, deleted }: ResyncProgress): string {

@@ -31,6 +31,12 @@ export function forget(from: Json, ...names: string[]): void {
   for (const name of names) if (name in from) from[name] = from[name] === null ? null : 'set';
 }
 
+/** Removes the defaults of a row's nullable columns from an event's schema. Only Debezium has them, and puts them in place of NULL. */
+export function forgetNullableDefaults(envelope: Json): void {
+  for (const { field, fields = [] } of envelope?.fields ?? [])
+    if (field === 'before' || field === 'after') for (const column of fields) if (column.optional) delete column.default;
+}
+
 /** Lists each path at which two values differ. Fields of schemas are found by name. */
 export function differences(ours: Json, theirs: Json, path: string): string[] {
   const isTree = (value: Json) => value !== null && typeof value === 'object' && !('text' in value && Object.keys(value).length === 1);

@@ -4,7 +4,7 @@ import type { Context, Header, Schema, SourceRecord, Struct, Value } from 'floti
 import { HEARTBEAT, HEARTBEAT_KEY } from './envelope.ts';
 import type { RecordConfig } from './keys.ts';
 
-export const TRUNCATE_ADVICE = 'Copies keep the rows until a resync.';
+export const TRUNCATE_ADVICE = 'A resync of the table deletes the rows from its copies.';
 
 /** One instant in three units: milliseconds, microseconds and nanoseconds since 1970. */
 export interface RecordTime {

@@ -14,6 +14,7 @@ export const choice = <const Values extends readonly [string, ...string[]]>(valu
 export const patterns = (doc: string, ...aliases: string[]) =>
   ({ ...text(`${doc} Regular expressions, with commas between them.`), aliases, check: checkPatterns }) as const;
 export const unsupported = (doc: string, ...accepts: string[]) => ({ type: 'unsupported', doc, accepts }) as const;
+export const retired = () => ({ type: 'retired', doc: 'It has no effect.' }) as const;
 
 function checkPatterns(list: string): string | undefined {
   return firstProblem(splitPatterns(list));

@@ -7,6 +7,7 @@ import { ConnectorError, defineSource, type Problem, type SourceBatch, type Sour
 import { dotted } from '../../common/debezium/filters.ts';
 import { isSnapshotPartition, signalProblem, snapshotOffsetProblem } from '../../common/debezium/incremental/keys.ts';
 import { IncrementalSnapshots } from '../../common/debezium/incremental/snapshots.ts';
+import { withRevision } from '../../common/debezium/resync/corrections.ts';
 import { lostPositionAdvice, mayContinueFromNow } from '../../common/debezium/resync/lost-position.ts';
 import { hasRecords, NO_OFFSET } from '../../common/debezium/topic-contents.ts';
 import { isTopicPartition, SHARED_TOPIC, TopicNames, topicOffsetProblem } from '../../common/debezium/topic-names.ts';
@@ -63,7 +64,7 @@ export const mongodbChanges = defineSource({
     const connection = await Connection.open(context, accessOf(context.config));
     try {
       const topics = new TopicNames(context);
-      yield* topics.storedWith(run(context, connection, topics));
+      yield* topics.storedWith(withRevision(context, run(context, connection, topics)));
     } finally {
       connection.close();
     }

@@ -113,9 +113,14 @@ export class StaleCollections {
     this.#count(namespace);
   }
 
-  /** With the automatic resync this is routine, so health shows it only as a notice. */
+  /** A resync makes up for it, so health shows it only as a notice. */
   #count(place: string): void {
-    const kind = this.#context.config['resync.automatic'] ? 'ignored' : 'lost';
-    this.#context.reportLoss({ kind, unit: 'gap', place, cause: REMOVAL_CAUSE, remedy: 'A resync of the collection repairs its copies.' });
+    this.#context.reportLoss({
+      kind: 'ignored',
+      unit: 'gap',
+      place,
+      cause: REMOVAL_CAUSE,
+      remedy: 'A resync of the collection repairs its copies.',
+    });
   }
 }

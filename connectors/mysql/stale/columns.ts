@@ -22,9 +22,7 @@ export function keepsValues(before: Column, after: Column, config: Config): bool
   if (before.generated !== after.generated || before.period !== after.period) return false;
   // A date such as 0000-00-00 becomes null in a nullable column, and the default in a required one.
   if (isDated(before) && before.nullable !== after.nullable) return false;
-  // Converters put a schema's default in place of NULL.
-  const showsDefault = before.nullable || isDated(before);
-  if (showsDefault && !isDeepStrictEqual(convertDefault(before, config), convertDefault(after, config))) return false;
+  if (isDated(before) && !isDeepStrictEqual(convertDefault(before, config), convertDefault(after, config))) return false;
   return holdsAllValues(before, after) && hasSameEncoding(before, after, config);
 }
 

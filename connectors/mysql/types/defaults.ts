@@ -14,16 +14,16 @@ const DATE = /^(\d{4})-(\d\d?)-(\d\d?)(?:[ T](\d\d?):(\d\d?)(?::(\d\d?)(?:\.(\d{
 
 /**
  * Returns a column's default for its schema, or undefined. As in Debezium, CURRENT_TIMESTAMP becomes the start of 1970, and so does a zero
- * date in a required column.
+ * date. A nullable column has none, because a converter may put the default in place of NULL.
  */
 export function convertDefault(column: Column, config: Config): Value | undefined {
   const given = column.default;
-  if (given === undefined || given.kind === 'expression' || (column.nullable && !config['nullable.defaults.enabled'])) return undefined;
+  if (given === undefined || given.kind === 'expression' || column.nullable) return undefined;
   const codec = createCodec(column, config, () => {});
   const cell = given.kind === 'now' ? codec.zero : parseDefaultCell(column, given);
   if (cell === undefined) return undefined;
   try {
-    return codec.read(cell) ?? (column.nullable ? undefined : codec.read(codec.zero));
+    return codec.read(cell) ?? codec.read(codec.zero);
   } catch (error) {
     if (error instanceof UnfitValueError) return undefined;
     throw error;

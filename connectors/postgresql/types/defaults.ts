@@ -14,9 +14,10 @@ const FORMS = new Map(Object.entries({ int: /^-?\d+$/, timestamp: /infinity|^\d+
 
 /**
  * Returns a column's default for its schema, or undefined. As in Debezium, a computed default, such as `now()`, becomes the type's zero.
+ * A nullable column has none, because a converter may put the default in place of NULL.
  */
 export function convertDefault({ type, expression, isOptional }: Column, codec: Codec, config: Config): Value | undefined {
-  if ((isOptional && !config['nullable.defaults.enabled']) || isText(type, config)) return undefined;
+  if (isOptional || isText(type, config)) return undefined;
   if (expression === null || type.isDomain || codec.schema.type === 'struct') return undefined;
   if (type.labels === undefined && !WITH_DEFAULTS.test(type.name)) return undefined;
   if (COMPUTED.test(expression)) return type.labels === undefined ? codec.read(COMPUTED_TEXTS.get(type.name) ?? codec.zero) : undefined;

@@ -19,7 +19,6 @@ CREATE SOURCE CONNECTOR IF NOT EXISTS `shop-changes` WITH (
   'table.include.list' = 'public.customers,public.orders',
   'publication.autocreate.mode' = 'filtered',
   'topic.prefix' = 'shop',
-  'resync.automatic' = 'true',
   'transforms' = 'row,id',
   'transforms.row.type' = 'io.debezium.transforms.ExtractNewRecordState',
   'transforms.id.type' = 'org.apache.kafka.connect.transforms.ExtractField$Key',

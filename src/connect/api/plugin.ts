@@ -43,6 +43,11 @@ export interface TransformContext {
 
 export interface TransformDefinition<Declared extends Settings = Settings> extends PluginDefinition<Declared> {
   readonly kind: 'transformation';
+  /**
+   * Whether it turns a table's rows into events that no later record replaces, as the outbox router does. Their topics are not compacted,
+   * and their table is not resynced. Default: false.
+   */
+  readonly makesEvents?: boolean;
   /** Creates the transform. Called once for each task. */
   create(config: ConfigOf<Declared>, context: TransformContext): Transform;
 }

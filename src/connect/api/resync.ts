@@ -97,13 +97,23 @@ export interface SweepResult {
   readonly superseded: number;
 }
 
+/** What a source's transforms have made of a made-up record. */
+export interface ProbeResult {
+  readonly record: ConnectRecord;
+  /** Whether a transform has dropped it. The later ones have still got it. */
+  readonly isDropped: boolean;
+  /** Whether it has met a transform that turns rows into events. */
+  readonly isEvent: boolean;
+}
+
 /** What the worker does for a source's resyncs. Its calls use the rights of the connector's owner. */
 export interface ResyncSupport {
+  /** Whether the source has a transform that turns rows into events, as the outbox router does. */
+  readonly makesEvents: boolean;
   /**
-   * Shows what the source's transforms make of a made-up record, without writing it. A transform that fails on it is passed over. If one
-   * drops it, `isDropped` is set, and the others still get it.
+   * Shows what the source's transforms make of a made-up record, without writing it. A transform that fails on it is passed over.
    */
-  probe(record: SourceRecord): Promise<{ readonly record: ConnectRecord; readonly isDropped: boolean }>;
+  probe(record: SourceRecord): Promise<ProbeResult>;
   /**
    * Returns the topic that the transforms make of a source's topic, and its end offsets. Call it once all earlier batches are stored. The
    * mark's `topicId` is empty if the topic does not exist.

@@ -28,6 +28,7 @@ interface Valued<Type extends string, Value> extends Described {
  * - `enum` ignores the letter case, and gives the spelling in `values`.
  * - `prefix` collects all keys that begin with its name, which ends in a dot.
  * - `ignored` accepts a key of the original connector that makes no difference here.
+ * - `retired` accepts a key that only an earlier version of the plugin had. No form or page shows it, and its value is the given text.
  * - `unsupported` refuses a key whose effect is missing, unless its value is in `accepts`. `doc` says what to do instead.
  *
  * The name of an ignored or unsupported key may end in a dot too. It then stands for all other keys that begin with it.
@@ -38,7 +39,7 @@ export type Setting =
   | (Valued<'int' | 'long' | 'double', number> & { readonly min?: number; readonly max?: number })
   | Valued<'list', readonly string[]>
   | (Valued<'enum', string> & { readonly values: readonly string[] })
-  | (Described & { readonly type: 'prefix' | 'ignored' })
+  | (Described & { readonly type: 'prefix' | 'ignored' | 'retired' })
   | (Described & { readonly type: 'unsupported'; readonly accepts?: readonly string[] });
 
 /** A plugin's settings, by key. */
@@ -54,6 +55,7 @@ interface ValueByType {
   double: number;
   list: readonly string[];
   prefix: Readonly<Record<string, string>>;
+  retired: string | undefined;
 }
 
 /** The TypeScript type of one declared key's value. For an enum, it is the union of the choices. */

@@ -40,7 +40,7 @@ export class ConfigReader {
     const byLength = Object.entries(settings).sort(([a], [b]) => b.length - a.length);
     const values = byLength.map(([name, setting]) => [name, this.#read(prefix, name, setting)]);
     for (const [name, setting] of Object.entries(settings))
-      this.declared.push({ key: prefix + name, setting, group: setting.group ?? group });
+      if (setting.type !== 'retired') this.declared.push({ key: prefix + name, setting, group: setting.group ?? group });
     return Object.fromEntries(values);
   }
 
@@ -107,11 +107,12 @@ export function readKeys<Declared extends Settings>(settings: Declared, given: R
 }
 
 export function isRequired(setting: Setting): boolean {
-  return !['prefix', 'ignored', 'unsupported'].includes(setting.type) && !('default' in setting);
+  return !['prefix', 'ignored', 'retired', 'unsupported'].includes(setting.type) && !('default' in setting);
 }
 
 function checkedValue(setting: Setting, given: string | undefined): unknown {
   if (setting.type === 'prefix' || setting.type === 'ignored' || setting.type === 'unsupported') return undefined;
+  if (setting.type === 'retired') return given?.trim();
   const { default: fallback, check } = setting as { default?: unknown; check?: (value: unknown) => string | undefined };
   // Kafka trims every value. A form sends an empty text for a field that was left alone.
   const text = given?.trim();

@@ -6,6 +6,7 @@ import { utf8Bytes } from '../../values/primitives.ts';
 import { ConnectorError, DataError, isOutage } from '../api/errors.ts';
 import type { Converter, ConverterContext, Transform, TransformContext } from '../api/plugin.ts';
 import type { ConnectRecord, Data, Header, SinkRecord, SourceRecord } from '../api/record.ts';
+import type { ProbeResult } from '../api/resync.ts';
 import { safeCauseOf, withSafeCause } from '../api/safe-cause.ts';
 import { classOf } from '../config/plugins.ts';
 import type { ConverterPart } from '../config/resolve.ts';
@@ -40,6 +41,14 @@ export interface SerializedRecord extends Pick<RecordToSend, 'partition' | 'time
   readonly headers: readonly { readonly key: string; readonly value: SerializedData }[];
 }
 
+/** A transform with its predicate. */
+interface Step {
+  readonly apply: Transform;
+  readonly stage: PipelineStage;
+  /** Whether the step would turn this record into an event. See `TransformDefinition.makesEvents`. */
+  makesEvent(record: ConnectRecord): boolean;
+}
+
 /** Where transforms report warnings, and the data that they leave out. */
 type TransformReporter = Omit<TransformContext, 'clock'>;
 
@@ -56,7 +65,7 @@ export class Pipeline {
   readonly #attempt: Attempt;
   readonly #converters: Readonly<Record<ConverterPart, Converter>>;
   readonly #stages: Readonly<Record<ConverterPart, PipelineStage>>;
-  readonly #steps: readonly { readonly apply: Transform; readonly stage: PipelineStage }[];
+  readonly #steps: readonly Step[];
   /** Present for a sink that keeps a table, which must not store a decimal as base64. */
   readonly #scales: ScalesParser | undefined;
   /** The stage that is running. */
@@ -81,7 +90,8 @@ export class Pipeline {
       const transform = plugin.create(config, { clock, warn, reportLoss });
       const matches = predicate?.plugin.create(predicate.config);
       const apply: Transform = matches === undefined ? transform : (record) => (matches(record) === negate ? record : transform(record));
-      return { apply, stage: { stage: 'TRANSFORMATION', className: classOf(plugin), title: `The transform ${alias}` } };
+      const makesEvent = (record: ConnectRecord) => plugin.makesEvents === true && matches?.(record) !== negate;
+      return { apply, makesEvent, stage: { stage: 'TRANSFORMATION', className: classOf(plugin), title: `The transform ${alias}` } };
     });
   }
 
@@ -134,11 +144,13 @@ export class Pipeline {
   }
 
   /** See `ResyncSupport.probe`. */
-  async probe(given: ConnectRecord): Promise<{ readonly record: ConnectRecord; readonly isDropped: boolean }> {
+  async probe(given: ConnectRecord): Promise<ProbeResult> {
     let record = given;
     let isDropped = false;
-    for (const { apply } of this.#steps) {
+    let isEvent = false;
+    for (const { apply, makesEvent } of this.#steps) {
       try {
+        isEvent ||= makesEvent(record);
         const next = checkTransformResult(await apply(record));
         isDropped ||= next === null;
         record = next ?? record;
@@ -147,7 +159,7 @@ export class Pipeline {
         if (isOutage(error)) throw error;
       }
     }
-    return { record, isDropped };
+    return { record, isDropped, isEvent };
   }
 
   converterOf(part: ConverterPart): Converter {
@@ -193,7 +205,7 @@ export class Pipeline {
   #transform(given: ConnectRecord | null, from: number): MaybePromise<ConnectRecord | null> {
     let record = given;
     for (let at = from; record !== null && at < this.#steps.length; at++) {
-      const step = this.#steps[at] as { readonly apply: Transform; readonly stage: PipelineStage };
+      const step = this.#steps[at] as Step;
       this.#stage = step.stage;
       const next = step.apply(record);
       if (next instanceof Promise) return next.then((each) => this.#transform(checkTransformResult(each), at + 1));

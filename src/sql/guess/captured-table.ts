@@ -263,7 +263,7 @@ function typeWarningOf(topic: string, { format, capture, fields, defaulted = [] 
   if (defaulted.length > 0)
     return warning(
       `may have the column's default instead of a NULL in ${defaulted.join(', ')}. ` +
-        'Set nullable.defaults.enabled=false in the connector, and resync the table.',
+        'Set value.converter.replace.null.with.default=false in the connector, and take a new snapshot.',
     );
   // Events without `source` are not from a connector, so their values are what their producer meant.
   if (capture.hasSchema || capture.hasDocuments || !fields.includes('source')) return undefined;

@@ -3,13 +3,14 @@ import { expect, it } from 'vitest';
 import { MockDatabase } from '../../connectors/debezium/mock-database.ts';
 import { start } from './connect-scene.ts';
 
+/** Captures the tables `a` and `b`, and drops `a`. Only a command ends the staleness of a dropped table. */
 async function startStale() {
   const database = new MockDatabase();
   for (const table of ['a', 'b']) database.create(table, 10);
   const scene = await start(database.plugin);
   await scene.run('create -', 'name=in\nconnector.class=mock-changes\ntopic.prefix=db');
   expect((await scene.run('resync in')).err).toContain('in has no stale tables.');
-  database.rewrite('a', (id, value) => (id > 6 ? undefined : value));
+  database.drop('a');
   await scene.cluster.clock.advance('3s');
   const outcome = async (line: string) => {
     const { code, out, err } = await scene.run(line);
@@ -20,12 +21,12 @@ async function startStale() {
 
 it('shows a stale table in the status and in health, and the advised command repairs it', async () => {
   const { run, health, outcome } = await startStale();
-  expect((await run('status in')).out).toContain('Stale: a. It was rewritten.');
+  expect((await run('status in')).out).toContain('Stale: a. It was dropped.');
   expect((await run('resync in --json')).json).toMatchObject({ count: 1, tables: [{ table: 'a', state: 'stale' }] });
   const { out } = await health();
   expect(out).toContain('has 1 stale table');
   const [, advised] = /`flotilla connect (resync [^`]*)`/.exec(out.replaceAll(/\s+/g, ' ')) ?? [];
-  expect(await outcome(`${advised} --wait`)).toEqual([0, 'Resynced 1 of 1 table: 6 rows read, 4 keys deleted.\n']);
+  expect(await outcome(`${advised} --wait`)).toEqual([0, 'Resynced 1 of 1 table: 0 rows read, 10 keys deleted.\n']);
   expect((await run('status in')).out).not.toContain('Stale');
   expect(await outcome('resync in --stale --wait')).toEqual([0, 'Resynced nothing. in has no such tables.\n']);
 });
@@ -36,7 +37,7 @@ it('starts a stopped connector that has lost its position', async () => {
   database.delete('b', 1);
   database.purge();
   expect(await outcome('resync in a --wait')).toEqual([1, expect.stringContaining('in is stopped.')]);
-  expect(await outcome('resync in --all --wait')).toEqual([0, 'Resynced 2 of 2 tables: 15 rows read, 5 keys deleted.\n']);
+  expect(await outcome('resync in --all --wait')).toEqual([0, 'Resynced 2 of 2 tables: 9 rows read, 11 keys deleted.\n']);
 });
 
 it('accepts stale tables, and says if there were none', async () => {

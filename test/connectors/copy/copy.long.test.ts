@@ -27,11 +27,11 @@ it.each(seeds([1], 2))('tables of every type arrive equal in PostgreSQL and in S
   expect(await pipeline.differences()).toEqual({ tables: [], files: [] });
 });
 
-it('the comparison finds nulls that became defaults, and lost deletes', async () => {
+it('the comparison finds lost deletes', async () => {
   await using opened = new AsyncDisposableStack();
-  const pipeline = await Pipeline.start(opened, s3(), 1, { changes: { 'nullable.defaults.enabled': true, 'skipped.operations': 'd' } });
+  const pipeline = await Pipeline.start(opened, s3(), 1, { changes: { 'skipped.operations': 'd' } });
   await pipeline.untilFlowing();
   await pipeline.write();
-  const both = expect.arrayContaining([expect.stringMatching(/, not NULL$/), expect.stringContaining('still has the row')]);
-  expect(await pipeline.differences()).toEqual({ tables: both, files: both });
+  const left = expect.arrayContaining([expect.stringContaining('still has the row')]);
+  expect(await pipeline.differences()).toEqual({ tables: left, files: left });
 });

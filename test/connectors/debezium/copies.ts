@@ -2,8 +2,20 @@
 import type { Client } from 'flotilla';
 import type { TestConnect } from 'flotilla/connect/testing';
 import type { TestCluster } from 'flotilla/testing';
+import { onTestFinished, vi } from 'vitest';
+import { Resyncs } from '../../../connectors/common/debezium/resync/resyncs.ts';
 
 type Fields = Record<string, unknown>;
+
+/** Routes a table `outbox`, and leaves the others alone. No resync brings back an outbox's events, so a lost position fails such a source. */
+export const WITH_OUTBOX = {
+  transforms: 'outbox',
+  'transforms.outbox.type': 'io.debezium.transforms.outbox.EventRouter',
+  'transforms.outbox.predicate': 'isOutbox',
+  predicates: 'isOutbox',
+  'predicates.isOutbox.type': 'TopicNameMatches',
+  'predicates.isOutbox.pattern': '.*outbox',
+};
 
 const clients = new WeakMap<TestCluster, Client>();
 
@@ -30,6 +42,25 @@ export async function staleTables(connect: TestConnect, connector: string): Prom
   return Object.fromEntries(
     offsets.map(({ partition, offset }) => [partition['stale'], [offset?.['reason'], offset?.['failure'] ?? []].flat().join(' ')]),
   );
+}
+
+/** Keeps the sources of this process from beginning a resync, so that a stale table stays stale until {@link releaseResyncs}. */
+export function holdResyncs(): void {
+  vi.spyOn(Resyncs.prototype, 'advance').mockResolvedValue();
+  onTestFinished(releaseResyncs);
+}
+
+export function releaseResyncs(): void {
+  vi.spyOn(Resyncs.prototype, 'advance').mockRestore();
+}
+
+/** Asks for the resyncs that empty the copies of the dropped tables, as their user would. It leaves out those that exist again. */
+export async function emptyDropped(connect: TestConnect, connector: string, exists: (table: string) => unknown): Promise<void> {
+  for (const { partition, offset } of await connect.offsets(connector)) {
+    const table = String(partition['stale']);
+    if (!offset?.['isDropped'] || offset['requestedBy'] !== undefined || (await exists(table))) continue;
+    await connect.ask((all, call) => all.resync(connector, { tables: [table] }, call));
+  }
 }
 
 /** Kills the only worker, runs `meanwhile`, and starts the worker again. */

@@ -11,6 +11,7 @@ import { NO_KEY, NOT_CAPTURED, type TableReader } from '../../../connectors/comm
 import { IncrementalSnapshots, withStep } from '../../../connectors/common/debezium/incremental/snapshots.ts';
 import { NAME_KEYS, prefixKey, RECORD_KEYS, type RecordConfig } from '../../../connectors/common/debezium/keys.ts';
 import { Records, type RowTable } from '../../../connectors/common/debezium/records.ts';
+import { type Correction, withRevision } from '../../../connectors/common/debezium/resync/corrections.ts';
 import { lostPositionAdvice, mayContinueFromNow } from '../../../connectors/common/debezium/resync/lost-position.ts';
 
 /** A row is its id and its value. */
@@ -28,12 +29,19 @@ export class MockDatabase {
   readonly log: LogEntry[] = [];
   /** The first position that the log still has. */
   firstPosition = 0;
+  corrections: readonly Correction[] = [];
   /** Called with the size of each chunk that is read. */
   onChunk: (rows: number) => void = () => {};
 
   create(table: string, rows = 0, key: KeyKind = 'narrow'): void {
     this.tables.set(table, { key, rows: new Map() });
     for (let id = 1; id <= rows; id++) this.put(table, id, 0);
+  }
+
+  /** Creates a table whose name a dropped one has had. */
+  createAgain(table: string, rows: number): void {
+    this.log.push({ table, stale: 'It was dropped and created again.' });
+    this.create(table, rows);
   }
 
   put(table: string, id: number, value: number): void {
@@ -79,7 +87,7 @@ export class MockDatabase {
     checkSignal: (signal) => signalProblem(signal, { 'snapshot.mode': 'initial' }),
     checkOffset: (partition, offset, config) =>
       isSnapshotPartition(partition, config['topic.prefix']) ? snapshotOffsetProblem(offset) : undefined,
-    read: (context) => capture(this, context),
+    read: (context) => withRevision(context, capture(this, context)),
   });
 
   #table(name: string) {
@@ -143,7 +151,8 @@ async function* capture(database: MockDatabase, context: Context) {
     };
   };
   const tables = async () => [...database.tables.keys()];
-  using snapshots = new IncrementalSnapshots<number, RowChange>(context, { tables, open, topicOf: (table) => `${server}.${table}` });
+  const topicOf = (table: string) => `${server}.${table}`;
+  using snapshots = new IncrementalSnapshots<number, RowChange>(context, { tables, open, topicOf, corrections: database.corrections });
   if (position < database.firstPosition) {
     if (!(await mayContinueFromNow(context))) throw new ConnectorError(`The position is lost. ${lostPositionAdvice(context.name)}`);
     position = database.log.length;

@@ -5,10 +5,10 @@ import { expect } from 'vitest';
 import type { ResyncRequest } from '../../../src/connect/cluster/resyncs.ts';
 import { connectorsOf } from '../../connect/findings.ts';
 import { start } from '../../connect/scene.ts';
+import { releaseResyncs } from './copies.ts';
 import { MockDatabase } from './mock-database.ts';
 
 export const CHANGES = { 'connector.class': 'mock-changes', 'topic.prefix': 'db', 'incremental.snapshot.chunk.size': 20 };
-export const AUTOMATIC = { 'resync.automatic': true };
 export const UNWRAP = { transforms: 'row', 'transforms.row.type': 'io.debezium.transforms.ExtractNewRecordState' };
 
 const textOf = (bytes: Uint8Array | null) => bytes && Buffer.from(bytes).toString('latin1');
@@ -33,9 +33,11 @@ export async function startResyncs(database = new MockDatabase(), others: readon
     await caughtUp();
     await cluster.until(async () => expect((await stale())?.tables ?? []).toEqual([]), '10m');
   };
-  /** Sends a request, and returns its outcome. */
+  /** Sends a request, lets the resyncs run, and returns the request's outcome. */
   const resync = async (request: ResyncRequest) => {
     const reply = await ask(request);
+    await cluster.until(async () => expect(JSON.stringify(await connect.offsets('in'))).toContain('id' in reply ? reply.id : ''));
+    releaseResyncs();
     const find = async () => (await stale())?.commands.find(({ id }) => 'id' in reply && id === reply.id);
     await cluster.until(async () => {
       const command = await find();
@@ -72,5 +74,20 @@ export async function startResyncs(database = new MockDatabase(), others: readon
   const truthOf = (...tables: string[]) =>
     tables.flatMap((table) => [...(database.tables.get(table)?.rows ?? [])]).sort(([a], [b]) => a - b);
   const findings = async () => (await connectorsOf(cluster)).flatMap((component) => component.findings);
-  return { ...scene, database, sunk, create, stale, ask, caughtUp, settled, resync, recordsOf, rowsIn, truthOf, findings, parse };
+  return {
+    ...scene,
+    database,
+    sunk,
+    create,
+    stale,
+    ask,
+    caughtUp,
+    settled,
+    resync,
+    recordsOf,
+    rowsIn,
+    truthOf,
+    findings,
+    parse,
+  };
 }

@@ -4,8 +4,9 @@ import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { startWith } from '../../connect/secured.ts';
 import { seeds } from '../../seeds.ts';
 import { further, variants } from '../../variants.ts';
+import { emptyDropped, holdResyncs, releaseResyncs, WITH_OUTBOX } from './copies.ts';
 import { type KeyKind, MockDatabase } from './mock-database.ts';
-import { AUTOMATIC, CHANGES, startResyncs, UNWRAP } from './resync-scene.ts';
+import { CHANGES, startResyncs, UNWRAP } from './resync-scene.ts';
 
 const withoutOdd = (id: number, value: number) => (id % 2 === 1 ? undefined : value + 1);
 const ROUTER = {
@@ -15,25 +16,36 @@ const ROUTER = {
   'transforms.route.topic.replacement': 'shards',
 };
 
-/** Captures the table `a` with 50 rows, whose odd ones then disappear without events. */
+/** Captures the table `a` with 50 rows, whose odd ones then disappear without events. Its resync waits until it is released. */
 async function startStale(config = {}, key?: KeyKind) {
   const scene = await startResyncs();
   scene.database.create('a', 50);
   await scene.create(config);
   await scene.caughtUp();
+  holdResyncs();
   scene.database.rewrite('a', withoutOdd, key);
   await scene.caughtUp();
   return scene;
 }
 
 describe('a stale table', () => {
-  it('degrades health through a crash and a stop, until the advised command has repaired it', async () => {
+  it('is repaired without a command or a setting', async () => {
+    const { database, create, caughtUp, settled, rowsIn, truthOf } = await startResyncs();
+    database.create('a', 50);
+    await create({ 'resync.automatic': false, 'resync.dropped.delay.ms': 0 });
+    await caughtUp();
+    database.rewrite('a', withoutOdd);
+    await settled();
+    expect(await rowsIn('db.a')).toEqual(truthOf('a'));
+  });
+
+  it('degrades health through a crash and a stop, until it is repaired', async () => {
     const { connect, cluster, findings, setState, resync, rowsIn, truthOf } = await startStale({ 'topic.creation.default.partitions': 3 });
     const finding = {
       kind: 'connector-stale-tables',
       severity: 'degraded',
       cause: 'The copies of a may differ from the source. It was rewritten.',
-      remedy: expect.stringContaining('run `flotilla connect resync in a`'),
+      remedy: expect.stringContaining('repairs the copies by itself'),
     };
     await connect.crash();
     await setState('in', 'STOPPED');
@@ -52,21 +64,53 @@ describe('a stale table', () => {
     await ask({ tables: ['a'], accept: true });
     await cluster.until(async () => expect((await stale())?.count ?? 0).toBe(0));
     await setState('in', 'RUNNING');
+    releaseResyncs();
     await cluster.clock.advance('30s');
     expect([(await stale())?.count ?? 0, (await rowsIn('db.a')).length]).toEqual([0, 50]);
   });
 
-  it('stays stale if it has no key, while the other tables are repaired', async () => {
-    const { database, resync, stale } = await startStale({}, 'none');
+  it('stops the task if it has no key, after the other tables are repaired, and the advised command continues it', async () => {
+    const { database, connect, cluster, ask, resync, stale, caughtUp } = await startStale({}, 'none');
     database.create('b', 5);
     database.create('log', 5, 'none');
     expect(await resync({ all: true })).toMatchObject({ tables: 3, completed: 1, failed: 2, reason: expect.stringContaining('no key') });
+    expect(await connect.failure('in', '1m')).toMatch(/a are stale. It was rewritten.*no key.*`flotilla connect resync --accept in a`/);
     expect((await stale())?.tables).toMatchObject([{ table: 'a', state: 'failed' }]);
+    await ask({ tables: ['a'], accept: true });
+    await cluster.clock.advance('1m');
+    database.put('a', 99, 0);
+    await caughtUp();
+  });
+
+  it('may lack its key for a moment of a migration', async () => {
+    const { database, cluster, stale, settled, caughtUp, rowsIn, truthOf } = await startStale({}, 'none');
+    releaseResyncs();
+    await cluster.until(async () => expect((await stale())?.tables).toMatchObject([{ state: 'failed' }]));
+    database.rewrite('a', (_, value) => value, 'narrow');
+    await settled();
+    await cluster.clock.advance('1m');
+    database.put('a', 99, 0);
+    await caughtUp();
+    expect(await rowsIn('db.a')).toEqual(truthOf('a'));
+  });
+
+  it('is not read again if it is an outbox', async () => {
+    const { database, create, caughtUp, settled } = await startResyncs();
+    let chunks = 0;
+    database.onChunk = () => chunks++;
+    database.create('outbox');
+    await create(WITH_OUTBOX);
+    await caughtUp();
+    database.rewrite('outbox', () => undefined);
+    await settled();
+    expect(chunks).toBe(0);
   });
 
   it('is stored in a form that later releases must read', async () => {
     const { database, connect, cluster, ask } = await startStale({ 'incremental.snapshot.chunk.size': 1 });
     const reply = await ask({ stale: true });
+    await cluster.clock.advance('2s');
+    releaseResyncs();
     let chunks = 0;
     database.onChunk = () => chunks++;
     await cluster.until(() => chunks > 1);
@@ -76,6 +120,7 @@ describe('a stale table', () => {
       partition: { server: 'db', stale: 'a' },
       offset: { version: 1, reason: 'It was rewritten.', sinceMs: expect.any(Number), requestedBy: [id] },
     });
+    expect(offsets).toContainEqual({ partition: { server: 'db', records: 'revision' }, offset: { version: 1, revision: 1 } });
     const mark = { topicId: expect.any(String), offsets: [51] };
     expect(offsets).toContainEqual({
       partition: { server: 'db', resyncs: 'state' },
@@ -155,6 +200,7 @@ describe('a resync', () => {
     const { database, create, caughtUp, resync, rowsIn, truthOf } = await startResyncs();
     for (const table of ['shard1', 'shard2', 'other']) database.create(table, 30);
     await create(ROUTER);
+    holdResyncs();
     database.rewrite('shard2', () => undefined);
     await caughtUp();
     expect(await resync({ tables: ['shard2'] })).toMatchObject({ completed: 1, rows: 30, deleted: 30 });
@@ -174,6 +220,7 @@ describe('a resync', () => {
     await create({ ...ROUTER, ...config });
     await connect.create('in2', { ...CHANGES, 'connector.class': 'mock-changes-2', 'topic.prefix': 'db2', ...ROUTER, ...config });
     await caughtUp('in2', second);
+    holdResyncs();
     database.rewrite('shard1', () => undefined);
     await cluster.clock.advance('5s');
     expect((await resync({ stale: true }))?.reason).toEqual(refusal && expect.stringContaining(refusal));
@@ -220,7 +267,7 @@ describe('a resync', () => {
   it('keeps the keys that are written again while it sweeps', async () => {
     const { database, cluster, create, caughtUp, settled, rowsIn, truthOf, recordsOf } = await startResyncs();
     database.create('a', 12_000);
-    await create({ ...AUTOMATIC, ...UNWRAP, 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false });
+    await create({ ...UNWRAP, 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false });
     await caughtUp();
     database.rewrite('a', () => undefined);
     for (let step = 0; step < 300; step++) {
@@ -244,7 +291,7 @@ it("sweeps only with the owner's right to read the topic, and shows the cause on
   database.create('a', 4);
   const rights = ['alice write,create,describe topic:db.*', 'bob describe connector:a-in'];
   const { cluster, create, get, grant, as } = await startWith({ plugins: [database.plugin], rights });
-  await create('a-in', { 'connector.class': 'mock-changes', 'topic.prefix': 'db', 'resync.automatic': 'true' });
+  await create('a-in', { 'connector.class': 'mock-changes', 'topic.prefix': 'db' });
   database.rewrite('a', withoutOdd);
   const failed = (text: string) => [{ table: 'a', state: 'failed', failure: expect.stringContaining(text) }];
   await cluster.until(async () => expect((await get('a-in')).stale?.tables).toMatchObject(failed('read')));
@@ -258,34 +305,77 @@ it("sweeps only with the owner's right to read the topic, and shows the cause on
 });
 
 describe('a source that has lost its position', () => {
-  it('fails with a command that makes it continue from now and repair all tables', async () => {
-    const { database, connect, setState, resync, rowsIn, truthOf } = await startStale();
+  async function lose(config = {}) {
+    const scene = await startStale(config);
+    const { database, connect, setState } = scene;
     await setState('in', 'STOPPED');
     await connect.cluster.clock.advance('5s');
     database.delete('a', 2);
     database.create('b', 3);
     database.purge();
     await setState('in', 'RUNNING');
+    return scene;
+  }
+
+  it('continues from now, and repairs all tables', async () => {
+    const { settled, rowsIn, truthOf } = await lose();
+    releaseResyncs();
+    await settled();
+    expect([await rowsIn('db.a'), await rowsIn('db.b')]).toEqual([truthOf('a'), truthOf('b')]);
+  });
+
+  it('fails if it has an outbox, with a command that makes it continue', async () => {
+    const { connect, resync, rowsIn, truthOf } = await lose(WITH_OUTBOX);
     expect(await connect.failure('in')).toContain('`flotilla connect resync --all in`');
     expect(await resync({ all: true })).toMatchObject({ completed: 2, deleted: 26 });
     expect([await rowsIn('db.a'), await rowsIn('db.b')]).toEqual([truthOf('a'), truthOf('b')]);
   });
 });
 
+describe('a correction', () => {
+  async function startCorrected() {
+    const scene = await startResyncs();
+    for (const table of ['a', 'b']) scene.database.create(table, 5);
+    scene.database.corrections = [{ revision: 1, reason: 'Its values were wrong.', affectedTables: async () => ['a'] }];
+    await scene.create();
+    await scene.caughtUp();
+    const countsAfterCrash = async () => {
+      await scene.connect.crash();
+      await scene.cluster.clock.advance('1m');
+      return [(await scene.recordsOf('db.a')).length, (await scene.recordsOf('db.b')).length];
+    };
+    return { ...scene, countsAfterCrash };
+  }
+
+  it('leaves a new connector alone', async () => {
+    expect(await (await startCorrected()).countsAfterCrash()).toEqual([5, 5]);
+  });
+
+  it("resyncs the affected tables of an earlier release's connector, and only once", async () => {
+    const { connect, cluster, setState, countsAfterCrash } = await startCorrected();
+    await setState('in', 'STOPPED');
+    const removal = { partition: { server: 'db', records: 'revision' }, offset: null };
+    await cluster.until(() => connect.ask((all, call) => all.alterOffsets('in', [removal], call)));
+    await setState('in', 'RUNNING');
+    expect(await countsAfterCrash()).toEqual([10, 5]);
+    expect(await countsAfterCrash()).toEqual([10, 5]);
+  });
+});
+
 describe('an automatic resync', () => {
-  it('gives a dropped table a minute to come back, and then empties its copies', async () => {
-    const { database, cluster, create, caughtUp, settled, recordsOf, rowsIn } = await startResyncs();
+  it('repairs a table that is dropped and comes back, and leaves the copies of a dropped one to a command', async () => {
+    const { database, cluster, create, caughtUp, resync, findings, recordsOf, rowsIn } = await startResyncs();
     for (const table of ['swapped', 'dropped']) database.create(table, 10);
-    await create(AUTOMATIC);
+    await create();
     for (const table of ['swapped', 'dropped']) database.drop(table);
     await caughtUp();
-    await cluster.clock.advance('50s');
-    expect(await rowsIn('db.dropped')).toHaveLength(10);
-    database.tables.set('swapped', { key: 'narrow', rows: new Map([[1, 5]]) });
-    database.rewrite('swapped', (_, value) => value);
-    await settled();
-    expect([await rowsIn('db.swapped'), await rowsIn('db.dropped')]).toEqual([[[1, 5]], []]);
+    database.createAgain('swapped', 1);
+    await cluster.clock.advance('3m');
+    expect([await rowsIn('db.swapped'), (await rowsIn('db.dropped')).length]).toEqual([[[1, 0]], 10]);
     expect((await recordsOf('db.swapped')).filter(({ value }) => value === null)).toHaveLength(9);
+    expect(await findings()).toMatchObject([{ remedy: expect.stringContaining('run `flotilla connect resync in dropped`. That empties') }]);
+    await resync({ tables: ['dropped'] });
+    expect(await rowsIn('db.dropped')).toEqual([]);
   });
 
   it.each(seeds([1, ...variants(2, 3)], 1 + further(2)))(
@@ -293,16 +383,16 @@ describe('an automatic resync', () => {
     async (seed) => {
       const random = new SeededRandom(seed);
       const below = (count: number) => random.uint32() % count;
-      const { database, connect, cluster, create, settled, recordsOf, rowsIn, truthOf } = await startResyncs();
+      const { database, connect, cluster, create, caughtUp, settled, recordsOf, rowsIn, truthOf } = await startResyncs();
       const names = ['a', 'b', 'shard1', 'shard2'];
       const partitions = seed % 2 === 0 ? 1 : 3;
       for (const name of names) database.create(name, 60);
-      await create({ ...AUTOMATIC, ...ROUTER, 'topic.creation.default.partitions': partitions, 'resync.dropped.delay.ms': 200 });
+      await create({ ...ROUTER, 'topic.creation.default.partitions': partitions });
       for (let step = 1; step <= 500; step++) {
         const name = names[below(names.length)] as string;
         const choice = below(100);
         const kinds: KeyKind[] = partitions === 1 && name.length === 1 ? ['narrow', 'wide', 'composite'] : ['narrow'];
-        if (!database.tables.has(name)) database.create(name, below(60));
+        if (!database.tables.has(name)) database.createAgain(name, below(60));
         else if (choice < 70) database.put(name, 1 + below(80), step);
         else if (choice < 88) database.delete(name, 1 + below(80));
         else if (choice < 95) database.rewrite(name, (_, value) => (below(4) === 0 ? undefined : value + 1), kinds[below(kinds.length)]);
@@ -314,6 +404,8 @@ describe('an automatic resync', () => {
         }
         await cluster.clock.advance(below(60));
       }
+      await caughtUp();
+      await emptyDropped(connect, 'in', (name) => database.tables.has(name));
       await settled();
       for (const name of ['a', 'b']) {
         expect(await rowsIn(`db.${name}`), name).toEqual(truthOf(name));

@@ -59,7 +59,7 @@ describe.each([
 
 describe('a table of MySQL with automatic resyncs', () => {
   // Small chunks make a resync last long enough for a kill to meet it.
-  const source = { 'resync.automatic': 'true', 'resync.dropped.delay.ms': '2000', 'incremental.snapshot.chunk.size': '8' };
+  const source = { 'incremental.snapshot.chunk.size': '8' };
 
   it.each(seeds([1, 2, 3], 1))('ends equal to its Iceberg table after migrations and kills, with no command (seed %i)', async (seed) => {
     await using opened = new AsyncDisposableStack();

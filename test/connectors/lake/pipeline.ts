@@ -63,8 +63,7 @@ export class Pipeline {
     await using client = await connect({ bootstrap: workers.bootstrap });
     await client.admin.createTopic({ name: pipeline.#topic, partitions: PARTITIONS });
     // As the manual says, because a new key or type is not a compatible change of a registered schema.
-    for (const part of source['resync.automatic'] ? ['key', 'value'] : [])
-      await client.admin.schemas.setCompatibility(`${pipeline.#topic}-${part}`, 'NONE');
+    for (const part of ['key', 'value']) await client.admin.schemas.setCompatibility(`${pipeline.#topic}-${part}`, 'NONE');
     await workers.configure('source', { ...pipeline.#source, ...source });
     await pipeline.configureSink();
     return pipeline;

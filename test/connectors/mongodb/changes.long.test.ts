@@ -108,10 +108,7 @@ it('no_data starts at capture.start.op.time, and sends heartbeats', async () => 
   await cluster.records('__debezium-heartbeat.p', { count: 3 });
 });
 
-it.each([
-  ['initial', undefined],
-  ['when_needed', 'lost records in 1 gap'],
-])('with %s, an offset of another history is loud', async (mode, loss) => {
+it.each(['initial', 'when_needed'])('with %s, an offset of another history is counted and repaired', async (mode) => {
   const { rows, create, has, setState, connect, losses, until } = await setUp();
   await create({ 'snapshot.mode': mode });
   await rows.insertOne({ _id: 1 });
@@ -122,13 +119,12 @@ it.each([
   const other = { ...offset, event: String(BigInt(String(offset?.['event'])) + 1_000n) };
   await until(() => connect.ask((all, call) => all.alterOffsets('c', [{ partition, offset: other }], call)));
   await connect.ask((all, call) => all.setState('c', 'RUNNING', call));
-  if (loss === undefined) return void expect(await connect.failure('c')).toMatch(/another history.*snapshot.mode=initial/);
   await has('c:1', 'r:1');
-  await losses(loss);
+  await losses('lost records in 1 gap');
 });
 
-it('only a captured collection that is dropped or replaced is a loss', async () => {
-  const { database, name, rows, create, has, losses, warns } = await setUp();
+it('only a captured collection that is dropped or replaced is counted', async () => {
+  const { database, rows, create, has, losses } = await setUp();
   await rows.insertOne({ _id: 1 });
   // The server cannot be trusted with this pattern, so the connector filters by itself.
   await create({ 'collection.exclude.list': '.*\\.\\p{Alpha}mp' });
@@ -140,8 +136,7 @@ it('only a captured collection that is dropped or replaced is a loss', async () 
   await losses();
   await database.collection('tmp').insertOne({});
   await database.collection('tmp').rename('rows', { dropTarget: true });
-  await warns(`"table":"${name}.rows","state":"stale"`);
-  await losses('lost records in 1 gap');
+  await losses(/ignored.*1 gap/);
 });
 
 it('a skipped large document is counted, and a missing image is a warning', async () => {

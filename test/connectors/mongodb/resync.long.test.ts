@@ -3,14 +3,13 @@ import type { GivenConfig } from 'flotilla/connect/testing';
 import { Binary, BSON, type Collection, type Db, Decimal128, Long, MaxKey, MinKey, ObjectId, Timestamp } from 'mongodb';
 import { describe, expect, it } from 'vitest';
 import { mongodbChanges } from '../../../connectors/mongodb/index.ts';
-import { crash, lastRows, staleTables } from '../debezium/copies.ts';
+import { crash, emptyDropped, lastRows, staleTables, WITH_OUTBOX } from '../debezium/copies.ts';
 import { startConnect } from '../kit.ts';
 import { changesOn } from './debezium/changes.ts';
 import { withMongodb } from './server.ts';
 
 const mongodb = withMongodb();
 const { prepare } = changesOn(mongodb);
-const AUTOMATIC = { 'resync.automatic': true, 'resync.dropped.delay.ms': 0 };
 const numbered = (from: number, count: number) => Array.from({ length: count }, (_, at) => ({ _id: from + at, n: from }));
 const canonical = (document: unknown) => BSON.EJSON.stringify(document, { relaxed: false });
 
@@ -25,9 +24,11 @@ async function setUp() {
     await connect.create('c', { ...place.config, 'json.serialization.mode': 'extended', 'incremental.snapshot.chunk.size': 3, ...more });
     await until(async () => expect((await position())?.offset).toHaveProperty('resume_token'));
   };
-  /** Waits until nothing is stale, and the last record of each key equals these collections. */
+  const exists = (namespace: string) => place.database.listCollections({ name: namespace.split('.')[1] }).hasNext();
+  /** Empties the copies of dropped collections. Waits until nothing is stale, and the last record of each key equals these collections. */
   const expectEqual = (...names: string[]) =>
     until(async () => {
+      await emptyDropped(connect, 'c', exists);
       for (const name of names) {
         const copy = await lastRows<string>(connect, `p.${place.name}.${name}`);
         const documents = await place.database.collection(name).find({}, { promoteValues: false }).toArray();
@@ -69,7 +70,7 @@ describe.each(['deployment', 'database', 'collection'])('with capture.scope=%s, 
     const { name, database, rows, connect, create, expectEqual } = await setUp();
     await rows.insertMany(numbered(1, 8));
     await database.collection('other').insertMany(numbered(6, 7) as never);
-    await create({ ...AUTOMATIC, 'capture.scope': scope, 'capture.target': scope === 'collection' ? `${name}.rows` : name });
+    await create({ 'capture.scope': scope, 'capture.target': scope === 'collection' ? `${name}.rows` : name });
     const names = scope === 'collection' ? ['rows'] : ['rows', 'other', 'renamed'];
     await expectEqual(...names);
     if (scope === 'database') await crash(connect, () => change(rows as never, database));
@@ -80,21 +81,19 @@ describe.each(['deployment', 'database', 'collection'])('with capture.scope=%s, 
   });
 });
 
-it("a drop stays stale across a kill until its resync, also if the user's pipeline would hide it", async () => {
-  const { name, rows, connect, create, until, stale, resync, expectEqual } = await setUp();
+it("a drop stays stale until the collection comes back, also if the user's pipeline would hide it", async () => {
+  const { name, rows, connect, create, until, stale, expectEqual } = await setUp();
   await rows.insertMany(numbered(1, 3));
   await create({ 'cursor.pipeline': '[{"$match": {"operationType": {"$in": ["insert", "delete"]}}}]' });
   await rows.drop();
   await until(async () => expect(await stale()).toEqual({ [`${name}.rows`]: 'It was dropped.' }));
   await crash(connect, () => rows.insertOne({ _id: 2 }));
   await until(async () => expect(await lastRows(connect, `p.${name}.rows`)).toContainEqual('{"_id": {"$numberInt": "2"}}'));
-  expect(Object.keys(await stale())).toEqual([`${name}.rows`]);
-  await resync({ tables: [`${name}.rows`] });
   await expectEqual('rows');
 });
 
-it('a reset of the offsets leaves the collections stale whose topics have records', async () => {
-  const { name, database, rows, connect, create, until, stale, setState, resync, expectEqual } = await setUp();
+it('a reset of the offsets resyncs the collections whose topics have records', async () => {
+  const { database, rows, connect, create, until, setState, expectEqual } = await setUp();
   await rows.insertMany(numbered(1, 3));
   await database.createCollection('unwritten');
   await create({});
@@ -103,8 +102,6 @@ it('a reset of the offsets leaves the collections stale whose topics have record
   await rows.deleteOne({ _id: 1 });
   await until(() => connect.ask((all, call) => all.alterOffsets('c', undefined, call)));
   await connect.ask((all, call) => all.setState('c', 'RUNNING', call));
-  await until(async () => expect(await stale()).toEqual({ [`${name}.rows`]: expect.stringContaining('without an offset') }));
-  await resync({ stale: true });
   await expectEqual('rows');
 });
 
@@ -136,7 +133,7 @@ it('ids of all types are paged in order, and a killed resync continues', async (
   ];
   const ids = [...scalars, ...others, ...numbered(100, 200).map(({ _id }) => _id)];
   await rows.insertMany(numbered(1, 3));
-  await create({ ...AUTOMATIC, 'collection.include.list': `${name}.rows`, 'incremental.snapshot.chunk.size': 1 });
+  await create({ 'collection.include.list': `${name}.rows`, 'incremental.snapshot.chunk.size': 1 });
   await database.command({ insert: 'other', documents: ids.map((_id) => ({ _id })) });
   await database.collection('other').rename('rows', { dropTarget: true });
   await cluster.records(topic, { count: 10, within: '2m' });
@@ -209,31 +206,29 @@ describe('a lost resume token', () => {
     return kit;
   }
 
-  it('fails the task, until the command in its message is run', async () => {
-    const { connect, resync, expectEqual } = await lose({});
+  it('fails a task with an outbox, until the command in its message is run', async () => {
+    const { connect, resync, expectEqual } = await lose(WITH_OUTBOX);
     expect(await connect.failure('c')).toContain('flotilla connect resync --all c');
     await resync({ all: true });
     await expectEqual('rows', 'gone', 'new');
   });
 
   it('is repaired by the automatic resync, and counted', async () => {
-    const { expectEqual, losses } = await lose(AUTOMATIC);
+    const { expectEqual, losses } = await lose({});
     await expectEqual('rows', 'gone', 'new');
     await losses('lost records in 1 gap');
   });
 
-  it('leaves all collections stale with when_needed', async () => {
-    const { name, until, stale, resync, expectEqual } = await lose({ 'snapshot.mode': 'when_needed' });
-    await until(async () => expect(Object.keys(await stale()).sort()).toEqual(['gone', 'new', 'rows'].map((each) => `${name}.${each}`)));
-    await resync({ stale: true });
+  it('is repaired with when_needed too', async () => {
+    const { expectEqual } = await lose({ 'snapshot.mode': 'when_needed' });
     await expectEqual('rows', 'gone', 'new');
   });
 });
 
-it("the removed collection in an earlier release's offset becomes stale", async () => {
-  const { name, rows, create, until, stale, changeOffset } = await setUp();
+it("the removed collection in an earlier release's offset is resynced", async () => {
+  const { name, rows, create, until, values, topic, changeOffset } = await setUp();
   await rows.insertOne({ _id: 1 });
   await create({});
   await changeOffset((offset) => ({ ...offset, removed: `${name}.rows` }));
-  await until(async () => expect(Object.keys(await stale())).toEqual([`${name}.rows`]));
+  await until(async () => expect(await values(topic)).toHaveLength(2));
 });

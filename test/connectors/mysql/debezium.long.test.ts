@@ -4,7 +4,7 @@ import { parseExact } from 'flotilla/connect';
 import { type GivenConfig, TestConnect } from 'flotilla/connect/testing';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { jarsOf } from '../../interop/java/jvm.ts';
-import { forget, type Json, type Line, runDebezium, type Text, topicDifferences } from '../debezium.ts';
+import { forget, forgetNullableDefaults, type Json, type Line, runDebezium, type Text, topicDifferences } from '../debezium.ts';
 import { connectorsIn } from '../shipped.ts';
 import { changesOf, LAST_ID, MODES, tablesOf } from './debezium-cases.ts';
 import { BINLOG, type Kind, LOGIN, startMysql } from './server.ts';
@@ -77,6 +77,7 @@ function startDebezium(configs: readonly GivenConfig[]) {
 function comparable({ key, value, headers }: Text): Json {
   const parsed: Json = value === null ? null : parseExact(value, 20);
   const { payload } = parsed ?? {};
+  forgetNullableDefaults(parsed?.schema);
   if (payload) {
     forget(payload, 'ts_ms', 'ts_us', 'ts_ns');
     // Debezium leaves `snapshot` to its default.

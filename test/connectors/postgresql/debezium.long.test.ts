@@ -7,7 +7,16 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { literal } from '../../../connectors/postgresql/connection.ts';
 import { jarsOf } from '../../interop/java/jvm.ts';
 import { SEED } from '../../seeds.ts';
-import { differences, forget, type Json, type Line, runDebezium, type Text, topicDifferences } from '../debezium.ts';
+import {
+  differences,
+  forget,
+  forgetNullableDefaults,
+  type Json,
+  type Line,
+  runDebezium,
+  type Text,
+  topicDifferences,
+} from '../debezium.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { DEFAULTS, EXTREMES, SETUP, TYPES } from './all-types.ts';
 import { brief, NAME, setUp } from './capture.ts';
@@ -29,6 +38,7 @@ const startDebezium = (configs: readonly GivenConfig[]) =>
 function comparable({ key, value, headers }: Text): Json {
   const parsed: Json = value === null ? null : parseExact(value, 20);
   const { payload } = parsed ?? {};
+  forgetNullableDefaults(parsed?.schema);
   if (payload) forget(payload, 'ts_ms', 'ts_us', 'ts_ns');
   if (payload?.op === 'r') forget(payload.source, 'ts_ms', 'ts_us', 'ts_ns', 'lsn', 'txId', 'sequence');
   if (payload?.source?.txId === null) forget(payload.source, 'ts_ms', 'ts_us', 'ts_ns');

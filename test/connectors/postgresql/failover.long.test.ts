@@ -2,7 +2,7 @@
 import type { GivenConfig } from 'flotilla/connect/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { upTo } from '../../seeds.ts';
-import { staleTables } from '../debezium/copies.ts';
+import { holdResyncs, staleTables, WITH_OUTBOX } from '../debezium/copies.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { brief, NAME, setUp } from './capture.ts';
 import { GATED, Gate } from './gate.ts';
@@ -113,7 +113,8 @@ describe('a failover slot', () => {
 
 describe('after the promotion of a standby that lagged, the task', () => {
   async function diverge(table: string) {
-    const pair = await startPair(false);
+    const pair = await startPair(false, WITH_OUTBOX);
+    holdResyncs();
     await pair.standby.lag();
     await pair.sql(`INSERT INTO ${table} VALUES (2)`);
     await pair.catchUp();
@@ -132,16 +133,16 @@ describe('after the promotion of a standby that lagged, the task', () => {
   test.each([
     [{ 'offset.mismatch.strategy': 'trust_slot' }, NEW_CHANGES],
     [{ 'snapshot.mode': 'when_needed' }, [1, ...NEW_IDS].map((id) => `r:${id}`)],
-  ])('fails if it has, and gets all new rows with %o', async (remedy, expected) => {
+  ])('fails with an outbox if it has, and gets all new rows with %o', async (remedy, expected) => {
     const { failure, create, changes, connect, until } = await diverge('t');
     expect(await failure()).toMatch(/history has changed. It left timeline 1 at .*trust_slot.*delete its offsets/);
-    await create({ ...FAILOVER, ...remedy });
+    await create({ ...FAILOVER, ...WITH_OUTBOX, ...remedy });
     expect(brief(await changes('t', 2 + expected.length))).toEqual(['r:1', 'c:2', ...expected]);
     await until(async () => expect(await staleTables(connect, NAME)).toEqual({ 'public.t': expect.stringContaining('lost its position') }));
   });
 
-  test('fails if it has stored a part of a lost transaction', async () => {
-    const { sql, standby, changes, gate, connect, cluster, failure } = await startPair(false, GATED);
+  test('notices if it has stored a part of a lost transaction', async () => {
+    const { sql, standby, changes, gate, connect, cluster, until, warnings } = await startPair(false, GATED);
     await standby.lag();
     gate.allow(20);
     await sql('INSERT INTO t SELECT generate_series(2, 50)');
@@ -151,7 +152,8 @@ describe('after the promotion of a standby that lagged, the task', () => {
     await sql(NEW_ROWS);
     await cluster.clock.advance('6s');
     await connect.startWorker(1);
-    expect(await failure()).toContain('It left timeline 1');
+    const reason = expect.stringContaining('It left timeline 1');
+    await until(() => expect(warnings).toContainEqual(expect.objectContaining({ event: 'postgresql.changes-lost', reason })));
   });
 });
 
@@ -175,7 +177,7 @@ describe("after the server's files are put back, with the slot and on the same t
   async function restore(table: string) {
     const server = await startServer();
     const capture = await setUp(server, TABLES);
-    await capture.start(CONFIG);
+    await capture.start({ ...CONFIG, ...WITH_OUTBOX });
     await capture.stop();
     await capture.sql('INSERT INTO t VALUES (2)');
     const putBack = await server.backUp();
@@ -193,12 +195,12 @@ describe("after the server's files are put back, with the slot and on the same t
     expect(brief(await (await restore('other')).changes('t', 202))).toEqual(['r:1', 'c:2', ...NEW_CHANGES]);
   });
 
-  test('fails if it has', async () => {
+  test('fails with an outbox if it has', async () => {
     expect(await (await restore('t')).failure()).toContain('It lacks the last stored transaction');
   });
 });
 
-test('another server is refused, although it has the slot and enough WAL', async () => {
+test('another server is noticed, although it has the slot and enough WAL', async () => {
   const first = await startServer();
   const second = await startServer();
   const { start, create, failure, database, sql } = await setUp(first, TABLES);
@@ -208,7 +210,7 @@ test('another server is refused, although it has the slot and enough WAL', async
   await second.query(`${NEW_ROWS} SELECT pg_switch_wal()`, database);
   await sql('INSERT INTO other SELECT generate_series(1, 1000)');
   await start(CONFIG);
-  await create({ ...CONFIG, 'database.port': second.port });
+  await create({ ...CONFIG, ...WITH_OUTBOX, 'database.port': second.port });
   expect(await failure()).toContain('Its system identifier is');
 });
 

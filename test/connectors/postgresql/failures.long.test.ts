@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { postgresqlChanges } from '../../../connectors/postgresql/index.ts';
 import { freePorts } from '../../processes.ts';
 import { upTo } from '../../seeds.ts';
+import { holdResyncs, WITH_OUTBOX } from '../debezium/copies.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { brief, NAME, replay, setUp } from './capture.ts';
 import { GATED, Gate } from './gate.ts';
@@ -236,7 +237,8 @@ describe('the slot', () => {
 
   async function damaged(statements: readonly string[]) {
     const capture = await setUp(server, TABLE + fill('t', 1));
-    await capture.start();
+    await capture.start(WITH_OUTBOX);
+    holdResyncs();
     await capture.stop();
     for (const statement of ['INSERT INTO t VALUES (2)', ...statements]) await capture.sql(statement.replace('SLOT', capture.database));
     await capture.resume();
@@ -249,12 +251,12 @@ describe('the slot', () => {
     ['replaced', [DROP, `SELECT pg_create_logical_replication_slot('SLOT', 'pgoutput')`], /past the stored offset/],
     ['advanced', [ADVANCE], /past the stored offset/],
     ['invalidated', FLOOD, /was invalidated/],
-  ])('fails the task if it was %s, and when_needed takes a new snapshot', async (_, statements, reason) => {
+  ])('fails a task with an outbox if it was %s, and when_needed takes a new snapshot', async (_, statements, reason) => {
     const { failure, create, changes, sql } = await damaged(statements);
     const trace = await failure();
     expect(trace).toMatch(reason);
     expect(trace).toContain('delete its offsets');
-    await create({ 'snapshot.mode': 'when_needed' });
+    await create({ ...WITH_OUTBOX, 'snapshot.mode': 'when_needed' });
     await changes('t', 3);
     await sql('INSERT INTO t VALUES (3)');
     expect(brief(await changes('t', 4))).toEqual(['r:1', 'r:1', 'r:2', 'c:3']);
@@ -274,12 +276,12 @@ describe('the slot', () => {
     await stop();
     await connect.ask((all, call) => all.alterOffsets(NAME, undefined, call));
     await resume();
-    expect(brief(await changes('t', 4))).toEqual(['r:1', 'r:1', 'r:2', 'r:3']);
+    expect(brief(await changes('t', 4)).slice(0, 4)).toEqual(['r:1', 'r:1', 'r:2', 'r:3']);
   });
 
   test("fails the task if the offset is beyond the server's WAL", async () => {
     const { start, stop, connect, resume, failure } = await setUp(server, TABLE);
-    await start();
+    await start(WITH_OUTBOX);
     await stop();
     const setOffset = (lsn: string | number) =>
       connect.ask((all, call) => all.alterOffsets(NAME, [{ partition: { server: 'db' }, offset: { lsn } }], call));

@@ -324,7 +324,7 @@ describe('signals', () => {
 });
 
 test('a table is added while changes go on, by a user who cannot write, and its staleness ends for good', async () => {
-  const { sql, database, connect, create, session, shows, snapshot, begin, reaches, ended, changes, expectCopy, start } = await setUpLate();
+  const { sql, database, connect, create, session, shows, snapshot, changes, expectCopy, start } = await setUpLate();
   const isStale = (...tables: string[]) =>
     connect.cluster.until(async () => expect(Object.keys(await staleTables(connect, NAME))).toEqual(tables), '2m');
   const config = { 'database.user': database, 'publication.autocreate.mode': 'disabled' };
@@ -334,18 +334,13 @@ test('a table is added while changes go on, by a user who cannot write, and its 
   await early.query(`BEGIN; UPDATE u SET version = 1 WHERE id = 1`);
   await sql('ALTER PUBLICATION dbz_publication ADD TABLE u, v');
   await create({ ...config, 'table.include.list': 'public.[tuv]' });
-  const id = await begin('public.u');
   await isStale('public.u', 'public.v');
-  await reaches(id, ({ reason }) => reason !== undefined);
   await sql('UPDATE t SET version = 1 WHERE id = 1');
   expect(brief(await changes('t', 3))).toEqual(['r:1', 'r:2', 'u:1']);
   await early.query('COMMIT');
-  await ended(id);
-  await expectCopy('u');
-  await snapshot('public.v', where('id = 1'));
-  await isStale('public.v');
-  await snapshot('public.v');
   await isStale();
+  await expectCopy('u');
+  await expectCopy('v');
   await shows(PLACEHOLDERS);
   await connect.ask((all, call) => all.restartTask(NAME, 0, call));
   await snapshot('public.t');

@@ -1,7 +1,7 @@
 /** Will changes come at all, and does the connector leave the application and other connectors alone? */
 import type { GivenConfig } from 'flotilla/connect/testing';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { staleTables } from '../debezium/copies.ts';
+import { holdResyncs, staleTables, WITH_OUTBOX } from '../debezium/copies.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { brief, NAME, setUp } from './capture.ts';
 
@@ -109,20 +109,11 @@ describe('while the task runs', () => {
   const isStale = ({ until, connect }: Awaited<ReturnType<typeof setUp>>, ...tables: string[]) =>
     until(async () => expect(Object.keys(await staleTables(connect, NAME))).toEqual(tables));
 
-  test('a table that is new is stale until it has had a snapshot', async () => {
+  test('a table that is new is published and read', async () => {
     const capture = await setUp(server, TABLE);
-    const { start, stop, resume, sql, shows, changes, until, catchUp } = capture;
+    const { start, sql, changes, until } = capture;
     await start(FILTERED);
     await sql('CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (2)');
-    await shows(/No changes of public.u arrive/, /copies of public.u are stale/);
-    for (let restarts = 0; restarts < 2; restarts++) {
-      await stop();
-      await resume();
-      await shows(/copies of public.u are stale/);
-      await catchUp();
-      await isStale(capture, 'public.u');
-    }
-    await start({ ...FILTERED, 'snapshot.mode': 'always', 'snapshot.include.collection.list': 'public.u' });
     await until(async () => expect(brief(await changes('u'))).toContain('r:2'));
     await isStale(capture);
   });
@@ -134,6 +125,7 @@ describe('while the task runs', () => {
     const capture = await setUp(server, TABLES);
     const { start, stop, create, resume, sql, changes } = capture;
     await start({ 'table.include.list': first });
+    holdResyncs();
     for (const [at, list] of later.entries()) {
       await stop();
       await create({ 'table.include.list': list });
@@ -153,6 +145,7 @@ describe('while the task runs', () => {
     const capture = await setUp(server, `${TABLES} CREATE TABLE v (id int PRIMARY KEY)`);
     const { start, stop, create, resume, catchUp } = capture;
     await start({ 'table.include.list': 'public.t' });
+    holdResyncs();
     for (const config of [{ 'snapshot.mode': 'always', 'snapshot.include.collection.list': 'public.u' }, {}]) {
       await stop();
       await create(config);
@@ -164,16 +157,16 @@ describe('while the task runs', () => {
 
   test('a table that is created and published in one transaction has missed nothing', async () => {
     const capture = await setUp(server, TABLE);
-    const { start, sql, shows } = capture;
+    const { start, sql } = capture;
     await start(FILTERED);
+    holdResyncs();
     await sql('CREATE TABLE u (id int PRIMARY KEY); ALTER PUBLICATION dbz_publication ADD TABLE u; CREATE TABLE v (id int PRIMARY KEY)');
-    await shows(/No changes of public.v arrive/, /copies of public.v are stale/);
     await isStale(capture, 'public.v');
   });
 
   test('a change from a time without the publication fails it, although the server only warns', async () => {
     const { start, sql, failure } = await setUp(server, TABLE);
-    await start();
+    await start(WITH_OUTBOX);
     await sql(`DROP PUBLICATION dbz_publication; INSERT INTO t VALUES (2); ${PUBLISH} ALL TABLES`);
     expect(await failure()).toMatch(/older than the publication.*delete its offsets/);
   });

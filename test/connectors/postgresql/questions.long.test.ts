@@ -65,7 +65,6 @@ describeSourceQuestions<Place>({
         await sql(`SELECT pg_terminate_backend(active_pid, 10000) FROM pg_replication_slots WHERE slot_name = '${name}'`);
         await sql(`SELECT pg_drop_replication_slot('${name}'), pg_create_logical_replication_slot('${name}', 'pgoutput')`);
       },
-      fails: /past the stored offset.*delete its offsets/,
     },
     neighbour: ({ database }) => prepare(database),
     values: {},

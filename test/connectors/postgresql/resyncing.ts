@@ -1,12 +1,11 @@
 /** Adds to a capture what the tests of stale tables need. */
-import type { TestConnect, TestConnectOptions } from 'flotilla/connect/testing';
+import type { GivenConfig, TestConnect, TestConnectOptions } from 'flotilla/connect/testing';
 import { expect } from 'vitest';
-import { comparable, lastRows, staleTables } from '../debezium/copies.ts';
+import { comparable, emptyDropped, holdResyncs, lastRows, releaseResyncs, staleTables } from '../debezium/copies.ts';
 import type { PostgresqlServer } from '../postgresql-server.ts';
 import { NAME, setUp } from './capture.ts';
 
-export const MANUAL = { 'status.update.interval.ms': 100, 'nullable.defaults.enabled': false };
-export const AUTOMATIC = { ...MANUAL, 'resync.automatic': true, 'resync.dropped.delay.ms': 0 };
+export const AUTOMATIC = { 'status.update.interval.ms': 100 };
 
 const horizonIn = (offsets: Awaited<ReturnType<TestConnect['offsets']>>) =>
   Number(offsets.find(({ partition }) => partition['catalog'] === 'baseline')?.offset?.['horizon']);
@@ -15,8 +14,9 @@ export async function setUpResyncs(server: PostgresqlServer, statements: string,
   const capture = await setUp(server, statements, options);
   const { connect, sql, until, catchUp } = capture;
   const stale = () => staleTables(connect, NAME);
+  const exists = async (table: string) => (await sql(`SELECT WHERE to_regclass('${table}') IS NOT NULL`)).length > 0;
   const rowsOf = async (table: string) => {
-    if ((await sql(`SELECT WHERE to_regclass('${table}') IS NULL`)).length > 0) return [];
+    if (!(await exists(table))) return [];
     return (await sql<{ row: Record<string, unknown> }>(`SELECT to_jsonb(found) AS row FROM ${table} found`)).map(({ row }) => row);
   };
   /** Waits until the connector has compared the catalogs as they are now, and has stored its verdicts. */
@@ -37,11 +37,22 @@ export async function setUpResyncs(server: PostgresqlServer, statements: string,
     ...capture,
     stale,
     untilCompared,
-    resync: (request: object) => connect.ask((all, call) => all.resync(NAME, request, call)),
-    /** Waits until no table is stale, and checks that the last record of each key then equals these tables. */
+    /** Starts a connector whose stale tables stay stale until {@link resync}. */
+    async startHeld(config: GivenConfig = {}) {
+      await capture.start({ ...AUTOMATIC, ...config });
+      holdResyncs();
+    },
+    async resync(request: object) {
+      await connect.ask((all, call) => all.resync(NAME, request, call));
+      releaseResyncs();
+    },
+    /** Empties the copies of dropped tables, waits until no table is stale, and checks that the last record of each key then equals these tables. */
     async expectEqual(...tables: string[]) {
       await untilCompared();
-      await until(async () => expect(await stale()).toEqual({}));
+      await until(async () => {
+        await emptyDropped(connect, NAME, exists);
+        expect(await stale()).toEqual({});
+      });
       await catchUp();
       for (const table of tables)
         expect(comparable(await lastRows(connect, `db.public.${table}`)), table).toEqual(comparable(await rowsOf(table)));

@@ -5,7 +5,7 @@ import { World } from '../../sql/pull/world.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { SETUP, TYPES } from './all-types.ts';
 import { NAME, setUp } from './capture.ts';
-import { MANUAL, setUpResyncs } from './resyncing.ts';
+import { setUpResyncs } from './resyncing.ts';
 
 const TEXT = '?::text';
 /** Expressions that give equal texts for equal values in both systems. `?` is the column. */
@@ -88,12 +88,12 @@ test('inserts, updates, deletes, a changed key and an altered table', async () =
 });
 
 test('a truncate and an unchanged large value are reported, and their advice repairs the rows', async () => {
-  const { sql, start, catchUp, records, resync, expectEqual } = await setUpResyncs(
+  const { sql, startHeld, catchUp, records, resync, expectEqual } = await setUpResyncs(
     server,
     `CREATE TABLE t (id int PRIMARY KEY, n int, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL;
      INSERT INTO t VALUES (1, 0, 'a')`,
   );
-  await start({ ...MANUAL, 'skipped.operations': 'none' });
+  await startHeld({ 'skipped.operations': 'none' });
   await sql("TRUNCATE t; INSERT INTO t VALUES (2, 0, repeat('x', 9000)); UPDATE t SET n = 1");
   await catchUp();
   const ask = async () => answer(worldOf(await records('db.public.t')), 'SELECT id, length(body) FROM t ORDER BY id');

@@ -2,11 +2,11 @@
 import type { GivenConfig } from 'flotilla/connect/testing';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { connectorsOf, untilLosses } from '../../connect/findings.ts';
-import { crash, lastRows } from '../debezium/copies.ts';
+import { crash, lastRows, WITH_OUTBOX } from '../debezium/copies.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { brief, NAME } from './capture.ts';
 import { GATED, Gate } from './gate.ts';
-import { AUTOMATIC, MANUAL, setUpResyncs } from './resyncing.ts';
+import { AUTOMATIC, setUpResyncs } from './resyncing.ts';
 
 const plain = (name: string) =>
   `CREATE TABLE ${name} (id int PRIMARY KEY, n int NOT NULL, note varchar(5), feel mood);
@@ -113,8 +113,8 @@ describe.each([
 ])('with %s of PostgreSQL', (_, serverOf) => {
   test.each(['runs', 'is down'])('exactly the right tables become stale while the worker %s, and a resync repairs each', async (state) => {
     const all = [...STALE, ...HARMLESS];
-    const { connect, start, sql, stale, untilCompared, resync, expectEqual } = await setUpResyncs(serverOf(), definitionsOf(all));
-    await start({ ...MANUAL, ...LISTS });
+    const { connect, startHeld, sql, stale, untilCompared, resync, expectEqual } = await setUpResyncs(serverOf(), definitionsOf(all));
+    await startHeld(LISTS);
     await untilCompared();
     await (state === 'runs' ? run(sql, all) : crash(connect, () => run(sql, all)));
     await untilCompared();
@@ -140,8 +140,8 @@ test('the automatic resync repairs each kind of change, although the worker is k
 });
 
 test('a statement is counted, and health is degraded until the resync', async () => {
-  const { cluster, start, sql, resync, expectEqual } = await setUpResyncs(server, TABLE);
-  await start(MANUAL);
+  const { cluster, startHeld, sql, resync, expectEqual } = await setUpResyncs(server, TABLE);
+  await startHeld();
   await sql('ALTER TABLE t RENAME n TO m');
   await cluster.until(
     async () => expect(JSON.stringify(await connectorsOf(cluster))).toContain('Its column n was dropped or renamed.'),
@@ -219,17 +219,17 @@ test('a resync does not delete the rows that row security hides', async () => {
   expect(await lastRows(connect, 'db.public.t')).toHaveLength(4);
 });
 
-test('an offset of an earlier release gets fingerprints, and a table that it knew to lack rows is stale', async () => {
-  const { connect, start, stop, resume, sql, offset, stale, untilCompared } = await setUpResyncs(server, TABLE + withType('u'));
-  await start(MANUAL);
+test('an offset of an earlier release gets fingerprints, and a table that it knew to lack rows is read', async () => {
+  const { connect, start, stop, resume, sql, offset, changes, expectEqual } = await setUpResyncs(server, TABLE + withType('u'));
+  await start(AUTOMATIC);
   await stop();
   const [late] = await sql(`SELECT 'u'::regclass::oid AS id`);
   const earlier = { ...(await offset()), late_tables: String(late?.id) };
   await connect.ask((all, call) => all.alterOffsets(NAME, undefined, call));
   await connect.ask((all, call) => all.alterOffsets(NAME, [{ partition: { server: 'db' }, offset: earlier }], call));
   await resume();
-  await untilCompared();
-  expect(await stale()).toEqual({ 'public.u': expect.stringContaining('after the capture began') });
+  await expectEqual('t', 'u');
+  expect([(await changes('t')).length, (await changes('u')).length]).toEqual([4, 8]);
 });
 
 describe('a lost position', () => {
@@ -253,8 +253,8 @@ describe('a lost position', () => {
     return capture;
   }
 
-  test.each(DAMAGES)('by %s fails the task, until the command in its message is run', async (_, statements) => {
-    const { failure, resync, expectEqual } = await damaged(MANUAL, statements);
+  test.each(DAMAGES)('by %s fails a task with an outbox, until the command in its message is run', async (_, statements) => {
+    const { failure, resync, expectEqual } = await damaged({ ...AUTOMATIC, ...WITH_OUTBOX }, statements);
     expect(await failure()).toContain(`flotilla connect resync --all ${NAME}`);
     await resync({ all: true });
     await expectEqual('t', 'u', 'v');
@@ -267,26 +267,22 @@ describe('a lost position', () => {
     expect(warnings.map(({ event }) => event)).toContain('postgresql.changes-lost');
   });
 
-  test('by a reset of the offsets leaves the tables stale whose topics have records', async () => {
+  test('by a reset of the offsets resyncs the tables whose topics have records', async () => {
     const capture = await setUpResyncs(server, `${TABLE} CREATE TABLE unwritten (id int PRIMARY KEY)`);
-    await capture.start(MANUAL);
+    await capture.start(AUTOMATIC);
     await capture.stop();
     await capture.sql('DELETE FROM t WHERE id = 1');
     await capture.connect.ask((all, call) => all.alterOffsets(NAME, undefined, call));
     await capture.resume();
-    await capture.untilCompared();
-    expect(await capture.stale()).toEqual({ 'public.t': expect.stringContaining('without an offset') });
-    await capture.resync({ stale: true });
     await capture.expectEqual('t');
+    const marks = capture.warnings.filter(({ event }) => event === 'debezium.table-stale');
+    expect(marks).toMatchObject([{ table: 'public.t', reason: expect.stringContaining('without an offset') }]);
   });
 
   test.each([{ 'snapshot.mode': 'when_needed' }, { 'offset.mismatch.strategy': 'trust_slot' }])(
-    'leaves all tables stale with %o',
+    'resyncs all tables with %o',
     async (way) => {
-      const { stale, untilCompared, resync, expectEqual } = await damaged({ ...MANUAL, ...way }, [GAP, ADVANCE]);
-      await untilCompared();
-      expect(Object.keys(await stale()).sort()).toEqual(['public.t', 'public.u', 'public.v']);
-      await resync({ stale: true });
+      const { expectEqual } = await damaged({ ...AUTOMATIC, ...way }, [GAP, ADVANCE]);
       await expectEqual('t', 'u', 'v');
     },
   );
@@ -328,12 +324,13 @@ describe('a table without a key', () => {
   const keyless = (name: string, rows: number) =>
     `CREATE TABLE ${name} AS SELECT generate_series(1, ${rows}) AS id; ALTER TABLE ${name} REPLICA IDENTITY FULL;`;
 
-  test('is refused with the automatic resync, and works with message.key.columns', async () => {
-    const { validate, start, sql, expectEqual } = await setUpResyncs(server, keyless('log', 5));
+  test('stops the task after a migration, and is repaired with message.key.columns', async () => {
+    const { validate, start, create, sql, failure, expectEqual } = await setUpResyncs(server, keyless('log', 5));
     expect((await validate()).warnings).toEqual([expect.stringMatching(/^message.key.columns: The records of public.log have no key/)]);
-    expect((await validate(AUTOMATIC)).problems).toEqual([expect.stringMatching(/public.log have no key.*message.key.columns/)]);
-    await start({ ...AUTOMATIC, 'message.key.columns': 'public.log:id' });
+    await start({ ...AUTOMATIC, 'snapshot.mode': 'no_data' });
     await sql('ALTER TABLE log ALTER id TYPE int USING id + 2');
+    expect(await failure()).toMatch(/copies of public.log are stale.*no key/);
+    await create({ ...AUTOMATIC, 'message.key.columns': 'public.log:id' });
     await expectEqual('log');
   });
 
@@ -341,7 +338,7 @@ describe('a table without a key', () => {
     const gate = new Gate();
     const capture = await setUpResyncs(server, statements, { plugins: [gate.plugin] });
     gate.allow(records);
-    await capture.create({ ...MANUAL, ...GATED });
+    await capture.create({ ...AUTOMATIC, ...GATED });
     await capture.until(async () => gate.isHolding && (await capture.offset()) !== undefined);
     await crash(capture.connect, async () => {
       gate.allow(Infinity);

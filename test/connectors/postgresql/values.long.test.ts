@@ -20,7 +20,6 @@ test('validation names the column and the key, unless the key is set or the colu
   const { sql, validate } = await setUp(server, `CREATE TABLE t (id serial PRIMARY KEY, at timestamp(3), note text NOT NULL DEFAULT 'a')`);
   const cases: [column: string, given: GivenConfig, key: string, remedy: string][] = [
     ['pg_lsn', {}, 'include.unknown.datatypes', 'true'],
-    ['timestamptz DEFAULT now()', {}, 'nullable.defaults.enabled', 'false'],
     ['numeric', {}, 'decimal.handling.mode', 'string'],
     ['numeric[]', { 'decimal.handling.mode': 'double' }, 'decimal.handling.mode', 'string'],
     ['money', { 'money.fraction.digits': 1 }, 'money.fraction.digits', '2'],
@@ -60,14 +59,14 @@ test('large values in a partition are named at validation, and in the status onc
   await shows(warning);
 });
 
-test('text.types and nullable.defaults.enabled keep the values, in a snapshot and in a change', async () => {
+test('text.types keeps the values, and a NULL stays one, in a snapshot and in a change', async () => {
   const values = `'0011', '10:00:00+05:30', '[0:1][1:1]={{1},{2}}', '{"1 mon",NULL}', NULL`;
   const { sql, start, changes } = await setUp(
     server,
     `CREATE TABLE t (id int PRIMARY KEY, bits varbit, at timetz, grid int[], spans interval[], seen timestamp DEFAULT now());
      INSERT INTO t VALUES (1, ${values})`,
   );
-  await start({ 'text.types': 'varbit,timetz,_int4,interval', 'nullable.defaults.enabled': false });
+  await start({ 'text.types': 'varbit,timetz,_int4,interval' });
   await sql(`INSERT INTO t VALUES (2, ${values})`);
   const after = { bits: '0011', at: '10:00:00+05:30', grid: '[0:1][1:1]={{1},{2}}', spans: ['1 mon', null], seen: null };
   expect(await changes('t', 2)).toMatchObject([{ after }, { after }]);

@@ -2,7 +2,7 @@
 import { TestConnect } from 'flotilla/connect/testing';
 import { expect, it } from 'vitest';
 import { MockDatabase } from '../../connectors/debezium/mock-database.ts';
-import { AUTOMATIC, CHANGES, UNWRAP } from '../../connectors/debezium/resync-scene.ts';
+import { CHANGES, UNWRAP } from '../../connectors/debezium/resync-scene.ts';
 import { EARLIEST, withWorkers } from './workers.ts';
 
 const AVRO = { 'key.converter': 'io.confluent.connect.avro.AvroConverter', 'value.converter': 'io.confluent.connect.avro.AvroConverter' };
@@ -16,7 +16,7 @@ it.each([
     const database = new MockDatabase();
     database.create('a', 30);
     await using connect = await TestConnect.start({ cluster, plugins: [database.plugin] });
-    await connect.create('in', { ...CHANGES, ...AUTOMATIC, ...UNWRAP, ...AVRO, 'topic.creation.default.partitions': partitions });
+    await connect.create('in', { ...CHANGES, ...UNWRAP, ...AVRO, 'topic.creation.default.partitions': partitions });
     await cluster.records('db.a', { count: 30 });
     await workers.run(
       `CREATE TABLE a (k STRUCT<id BIGINT> PRIMARY KEY, id BIGINT, \`value\` INT) WITH (KAFKA_TOPIC='db.a', FORMAT='AVRO');

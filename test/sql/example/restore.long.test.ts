@@ -53,8 +53,6 @@ test('the index equals what PostgreSQL computes, after all disks were lost and t
     const worker = startWorker();
     await Promise.all([worker.ready(), createShop(database), search.ready()]);
     await flotilla('sql', '--file', join(SHOP, 'pipeline.sql'));
-    // The manual's steps must also work for a source that does not resync by itself.
-    await flotilla('connect', 'config', 'shop-changes', '--set', 'resync.automatic=false');
     await expectSameSales(database, search);
     {
       await using _traffic = startTraffic(database);

@@ -4,9 +4,9 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { ConfigOf, Signal, Struct } from 'flotilla/connect';
 import type { RecordConfig } from '../keys.ts';
-import { RESYNC_KEYS } from '../resync/keys.ts';
+import { isRevisionPartition, parseRevision } from '../resync/corrections.ts';
 import { isResyncOffset, isResyncPartition } from '../resync/stale-tables.ts';
-import { grouped, ignored, text } from '../settings.ts';
+import { grouped, ignored, retired, text } from '../settings.ts';
 import { parseStoredSnapshots, partitionOf } from './queue.ts';
 import type { TableRequest } from './reader.ts';
 import { parseAction } from './signals.ts';
@@ -40,7 +40,8 @@ export const SIGNAL_KEYS = grouped('Incremental snapshots', {
     min: 1,
     doc: 'The most rows that are read at once. A chunk also ends after 8 MiB. With the default, a resync reads 4,096.',
   },
-  ...RESYNC_KEYS,
+  'resync.automatic': retired(),
+  'resync.dropped.delay.ms': retired(),
   ...ignored(
     "The watermarks are positions in the database's log, so nothing is written.",
     'incremental.snapshot.watermarking.strategy read.only',
@@ -68,9 +69,10 @@ export function signalProblem({ type, data, isFromOwner }: Signal, config: { rea
   return "A condition runs with the owner's login to the database, so only the connector's owner may send one.";
 }
 
-/** Whether a source partition stores the incremental snapshots, a stale table or the resyncs. */
+/** Whether a source partition stores the incremental snapshots, a stale table, the resyncs or the records' revision. */
 export function isSnapshotPartition(partition: Struct, server: string): boolean {
-  return isDeepStrictEqual({ ...partition }, partitionOf(server)) || isResyncPartition(partition, server);
+  if (isResyncPartition(partition, server) || isRevisionPartition(partition, server)) return true;
+  return isDeepStrictEqual({ ...partition }, partitionOf(server));
 }
 
 /**
@@ -78,7 +80,7 @@ export function isSnapshotPartition(partition: Struct, server: string): boolean 
  * (SQL filters). They would run with the database login of the connector's owner, and other users may be allowed to set offsets.
  */
 export function snapshotOffsetProblem(offset: Struct): string | undefined {
-  if (isResyncOffset(offset)) return undefined;
+  if (isResyncOffset(offset) || parseRevision(offset) !== undefined) return undefined;
   const stored = parseStoredSnapshots(offset);
   if (stored?.requests.every(({ conditions }) => conditions.length === 0)) return undefined;
   const reason = stored === undefined ? 'is malformed' : 'has a condition, which only a signal can set';

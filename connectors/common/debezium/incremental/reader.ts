@@ -3,6 +3,7 @@
  * their guarantees are enough for a consistent result.
  */
 import type { Inbox, SourceRecord } from 'flotilla/connect';
+import type { Correction } from '../resync/corrections.ts';
 
 /** A row's values, in the order of the table reader's columns. An element is undefined if the change event did not include that column. */
 export type RowValues<Value> = readonly (Value | undefined)[];
@@ -76,6 +77,8 @@ export interface SnapshotDatabase<Value, Change> {
   /** Returns the topic of a table's records before any transform. It must also work for a table that has been dropped. */
   topicOf(table: string): string;
   open(request: TableRequest): Promise<TableReader<Value, Change>>;
+  /** What earlier releases of this source have written wrongly. Default: nothing. */
+  readonly corrections?: readonly Correction[];
 }
 
 /** Thrown when a table's definition has changed since its reader was opened. */

@@ -130,8 +130,8 @@ export class IncrementalSnapshots<Value, Change> implements Disposable {
   }
 
   /**
-   * Marks a captured table as stale because it was dropped, or renamed to another name. If no table has that name at the time of its
-   * resync, the resync empties its copies. Call {@link markStale} if a table gets the name again.
+   * Marks a captured table as stale because it was dropped, or renamed to another name. Its resync would empty its copies, so it
+   * waits for a command. Call {@link markStale} if a table gets the name again.
    */
   markDropped(table: string, reason = 'It was dropped.'): void {
     this.#resyncs.mark(table, reason, true);

@@ -8,6 +8,7 @@ import {
   resyncCommand,
   type SourceContext,
   STALE_WARNING,
+  type StaleOffset,
 } from 'flotilla/connect';
 import { assert } from '../../assert.ts';
 import { formatNames } from '../../names.ts';
@@ -15,13 +16,14 @@ import type { SignalConfig } from '../incremental/keys.ts';
 import type { SnapshotQueue } from '../incremental/queue.ts';
 import { NOT_CAPTURED, type SnapshotDatabase } from '../incremental/reader.ts';
 import { type SignalAction, tablesMatching, unmatchedOf } from '../incremental/signals.ts';
+import { applyCorrections } from './corrections.ts';
 import { findDeleteStyle, requireDistinctWriters } from './deletes.ts';
 import { type OffsetChange, StaleTables } from './stale-tables.ts';
 import { type SweepOutcome, sweepTopic } from './sweep.ts';
 
 export interface ResyncsOptions {
   readonly context: SourceContext<SignalConfig>;
-  readonly database: Pick<SnapshotDatabase<unknown, unknown>, 'tables' | 'topicOf'>;
+  readonly database: Pick<SnapshotDatabase<unknown, unknown>, 'tables' | 'topicOf' | 'corrections'>;
   /** The queue of the incremental snapshots, which read a resync's tables. */
   readonly queue: SnapshotQueue;
   /** Ends the running scan, after its request has left the queue. */
@@ -47,12 +49,15 @@ interface Job {
   finish?: (() => Promise<void> | void) | undefined;
 }
 
-const MAX_TIMER_MS = 3_600_000;
+/** How long after a failed resync the task stops. A migration that drops a table's key and adds another has this long for both steps. */
+const STOP_DELAY_MS = 15_000;
 
 /**
  * A resync takes a mark, has the incremental snapshots read its tables, and sweeps the topic. The mark and the sweep must see all that the
  * stream has produced before them, so each starts only when a step of its own is stored. The state changes only when the stream calls, and
  * is stored with the stream's position. After a crash, the snapshot continues at its cursor, and an unfinished sweep runs again.
+ *
+ * A stale table is resynced without a command, unless it was dropped. If that fails, its copies stay wrong, so the task stops.
  */
 export class Resyncs implements Disposable {
   readonly #options: ResyncsOptions;
@@ -64,9 +69,14 @@ export class Resyncs implements Disposable {
   readonly #markedMeanwhile = new Set<string>();
   #notice: ResyncNotice | undefined;
   #deleted = 0;
-  /** No stale table is due before this time, in milliseconds since 1970. It saves a search for each batch. */
-  #searchAtMs = 0;
-  #hasTimer = false;
+  /** False if no stale table was due at the last search, and none has changed since. It saves a search for each batch. */
+  #isSearchDue = true;
+  /** Counts the failed resyncs, so that only the timer of the latest one sets `#isStopDue`. */
+  #failures = 0;
+  #isStopDue = false;
+  #hasCorrected = false;
+  /** The offsets for the next step, besides those of `#state`. */
+  readonly #unstored: OffsetChange[] = [];
   /** The topics after the transforms, by the topics before them. */
   readonly #routed = new Map<string, string>();
 
@@ -76,6 +86,8 @@ export class Resyncs implements Disposable {
     this.#state = new StaleTables(context, context.config['topic.prefix']);
     // A user may have removed the resync's offset, and left its snapshot in the queue.
     for (const { id, isResync } of queue.state.requests) if (isResync && id !== this.#state.running?.id) queue.cancel(id);
+    // A user restarts the task after removing the cause of a failure.
+    this.#state.retryFailed();
     this.#report();
     this.#warnOfStale();
   }
@@ -84,6 +96,8 @@ export class Resyncs implements Disposable {
     const { context } = this.#options;
     if (!this.#state.all.has(table)) context.log.warn('debezium.table-stale', { table, reason });
     this.#state.mark(table, reason, this.#nowMs(), isDropped);
+    // The drop may be what has failed the resync of the other tables in its topic.
+    if (isDropped) this.#state.retryFailed();
     this.#markedMeanwhile.add(table);
     this.#abandonIfAmong([table]);
   }
@@ -102,12 +116,18 @@ export class Resyncs implements Disposable {
     this.#allReason = reason;
   }
 
-  /** Applies {@link markAll}. Call it before new signals are obeyed. */
+  /** Applies the source's corrections, and {@link markAll}. Call it before new signals are obeyed. */
   async prepare(): Promise<void> {
+    const { context, database } = this.#options;
+    if (!this.#hasCorrected) {
+      const offsets = await applyCorrections(context, database.corrections ?? [], (table, cause) => this.mark(table, cause, false));
+      this.#unstored.push(...offsets);
+      this.#hasCorrected = true;
+    }
     const reason = this.#allReason;
     if (reason === undefined) return;
     this.#allReason = undefined;
-    for (const table of await this.#options.database.tables()) this.mark(table, reason, false);
+    for (const table of await database.tables()) this.mark(table, reason, false);
   }
 
   async obey(id: string, { type, tables: given }: Extract<SignalAction, { type: 'resync' | 'accept' }>): Promise<void> {
@@ -123,7 +143,10 @@ export class Resyncs implements Disposable {
     this.#abandonIfAmong(type === 'resync' ? tables : accepted);
   }
 
-  /** Moves the resyncs on. Call it after the incremental snapshots have read, and only while they may. */
+  /**
+   * Moves the resyncs on. Call it after the incremental snapshots have read, and only while they may.
+   * @throws ConnectorError if a stale table cannot be repaired, once the others are
+   */
   async advance(): Promise<void> {
     const job = this.#job;
     if (job?.finish !== undefined) {
@@ -131,12 +154,12 @@ export class Resyncs implements Disposable {
       await job.finish();
     }
     if (this.#job === undefined && this.#state.running !== undefined) this.#continue(this.#state.running);
-    if (this.#job === undefined && this.#state.running === undefined) this.#beginNext();
+    if (this.#job === undefined && this.#state.running === undefined) await this.#beginNext();
   }
 
   /** Returns what to add to the next batch, or undefined if there is nothing. */
   takeStep(): ResyncStep | undefined {
-    const offsets = this.#state.takeChanges();
+    const offsets = [...this.#state.takeChanges(), ...this.#unstored.splice(0)];
     const notice = this.#notice;
     const start = this.#job?.start;
     this.#report();
@@ -163,7 +186,7 @@ export class Resyncs implements Disposable {
 
   /** Gives up the resync that is under way if it has one of these tables. Its tables that are still stale begin again. */
   #abandonIfAmong(tables: readonly string[]): void {
-    this.#searchAtMs = 0;
+    this.#isSearchDue = true;
     const own = this.#state.running?.tables ?? this.#job?.tables ?? [];
     if (own.some((table) => tables.includes(table))) this.#endResync();
   }
@@ -175,22 +198,30 @@ export class Resyncs implements Disposable {
     this.#job = undefined;
     this.#state.running = undefined;
     this.#deleted = 0;
-    this.#searchAtMs = 0;
+    this.#isSearchDue = true;
   }
 
   #fail(tables: readonly string[], cause: string): void {
+    const { context, wake } = this.#options;
     const failure = `The resync of ${formatNames(tables)} has failed. ${cause}`;
-    this.#options.context.log.warn('debezium.resync-failed', { failure });
+    context.log.warn('debezium.resync-failed', { failure });
     this.#state.fail(tables, failure);
     this.#endResync();
+    const number = ++this.#failures;
+    this.#isStopDue = false;
+    const onDue = () => {
+      this.#isStopDue = number === this.#failures;
+      wake();
+    };
+    // The sleep fails only when the task has ended.
+    context.sleep(STOP_DELAY_MS).then(onDue, () => {});
   }
 
   /** Takes the mark for the first table that is due, if there is one. */
-  #beginNext(): void {
-    const nowMs = this.#nowMs();
-    const table = nowMs < this.#searchAtMs ? undefined : this.#findDue(nowMs);
+  async #beginNext(): Promise<void> {
+    const table = this.#isSearchDue ? await this.#findDue() : undefined;
     if (table === undefined) {
-      this.#wakeForSearch(nowMs);
+      if (this.#isStopDue) this.#stopIfFailed();
       return;
     }
     this.#markedMeanwhile.clear();
@@ -201,30 +232,33 @@ export class Resyncs implements Disposable {
     );
   }
 
-  /** Returns a stale table whose resync may begin. If there is none, it notes when to search again. */
-  #findDue(nowMs: number): string | undefined {
-    const { config } = this.#options.context;
-    let firstDueMs = Number.POSITIVE_INFINITY;
-    for (const [table, { requestedBy, failure, isDropped, sinceMs }] of this.#state.all) {
-      if (requestedBy === undefined && (failure !== undefined || !config['resync.automatic'])) continue;
-      const dueMs = requestedBy === undefined && isDropped ? sinceMs + config['resync.dropped.delay.ms'] : 0;
-      if (dueMs <= nowMs) return table;
-      firstDueMs = Math.min(firstDueMs, dueMs);
+  /** Returns a stale table whose resync may begin. */
+  async #findDue(): Promise<string | undefined> {
+    for (const [table, stale] of this.#state.all) {
+      // An outbox has no copies to repair, and a snapshot would send its events a second time.
+      if (stale.requestedBy === undefined && (await this.#isOutbox(table))) this.#state.complete([table], 0, 0);
+      else if (isDue(stale)) return table;
     }
-    this.#searchAtMs = firstDueMs;
+    this.#isSearchDue = false;
     return undefined;
   }
 
-  /** Makes sure that the stream calls again when a dropped table is due, even if nothing changes. */
-  #wakeForSearch(nowMs: number): void {
-    if (this.#hasTimer || this.#searchAtMs === Number.POSITIVE_INFINITY) return;
-    this.#hasTimer = true;
-    const wake = () => {
-      this.#hasTimer = false;
-      this.#options.wake();
-    };
-    // The sleep fails only when the task has ended.
-    this.#options.context.sleep(Math.min(MAX_TIMER_MS, this.#searchAtMs - nowMs)).then(wake, () => {});
+  async #isOutbox(table: string): Promise<boolean> {
+    if (!this.#support.makesEvents) return false;
+    const { isEvent } = await this.#support.probe({ topic: this.#options.database.topicOf(table), value: null });
+    return isEvent;
+  }
+
+  /** @throws ConnectorError if the resync of a stale table has failed, unless that table is gone or the user has left it out */
+  #stopIfFailed(): void {
+    const { name } = this.#options.context;
+    this.#isStopDue = false;
+    for (const [table, { reason, failure, isDropped }] of this.#state.all) {
+      if (failure === undefined || isDropped || failure.endsWith(NOT_CAPTURED)) continue;
+      const retry = `Once that is fixed, run \`${resyncCommand(name, [table])}\`.`;
+      const accept = `To continue with the copies as they are, run \`${resyncCommand(name, [table], '--accept')}\`.`;
+      throw new ConnectorError(`The copies of ${table} are stale. ${reason} ${failure} ${retry} ${accept}`);
+    }
   }
 
   async #takeMark(table: string): Promise<Pick<RunningResync, 'topic' | 'mark'>> {
@@ -328,10 +362,8 @@ export class Resyncs implements Disposable {
 
   /** Names the stale tables that wait for an operator among the task's warnings, for clients that read only those. */
   #warnOfStale(): void {
-    const { config, name, warn } = this.#options.context;
-    const waiting = [...this.#state.all].filter(([, { requestedBy, failure }]) => {
-      return requestedBy === undefined && (failure !== undefined || !config['resync.automatic']);
-    });
+    const { name, warn } = this.#options.context;
+    const waiting = [...this.#state.all].filter(([, stale]) => !isDue(stale));
     const tables = waiting.map(([table]) => table);
     const cause = waiting.length === 1 ? ` ${waiting[0]?.[1].reason}` : '';
     const advice = `To take a new snapshot and delete the rows that are gone, run \`${resyncCommand(name, [], '--stale')}\`.`;
@@ -350,6 +382,11 @@ export class Resyncs implements Disposable {
     const phase = running.rows === undefined ? 'snapshot' : 'sweep';
     context.resyncs?.report({ id, table: tables[0] ?? '', tables: tables.length, phase, rows, deleted: this.#deleted });
   }
+}
+
+/** Whether a stale table's resync may begin. That of a dropped table empties its copies, so it needs a command. */
+function isDue({ requestedBy, failure, isDropped }: StaleOffset): boolean {
+  return requestedBy !== undefined || (failure === undefined && !isDropped);
 }
 
 /** Returns the message of an error that fails only the resync. Any other error is thrown, so that the task waits it out or fails. */

@@ -109,6 +109,11 @@ export class StaleTables {
     }
   }
 
+  /** Forgets why resyncs have failed, so that they are tried again. */
+  retryFailed(): void {
+    for (const [table, stale] of this.#tables) if (stale.failure !== undefined) this.#set(table, { ...stale, failure: undefined });
+  }
+
   /** Ends the staleness of these tables without a repair. */
   accept(id: string, tables: readonly string[]): void {
     this.#failCommands(tables, 'Its table was accepted as it is.');

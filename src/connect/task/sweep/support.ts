@@ -26,6 +26,7 @@ export function createResyncSupport(attempt: Attempt, routes: Routes, writer: Sw
       attempt.signal,
     );
   return {
+    makesEvents: attempt.resolved.steps.some(({ plugin }) => plugin.makesEvents === true),
     probe,
     async mark(sourceTopic) {
       const { topic } = (await probe({ topic: sourceTopic, value: null })).record;

@@ -32,6 +32,7 @@ function routerConfig(config: ConfigOf<Settings>): OutboxConfig {
 
 export const mongoEventRouter = defineTransform({
   name: 'mongodb-outbox-event-router',
+  makesEvents: true,
   classes: ['io.debezium.connector.mongodb.transforms.outbox.MongoEventRouter'],
   doc: 'Turns each new document of an outbox collection into the event that it holds, in the topic of its kind.',
   config: CONFIG,

@@ -15,6 +15,7 @@ const MAX_ROUTES = 1_000;
 
 export const eventRouter = defineTransform({
   name: 'outbox-event-router',
+  makesEvents: true,
   classes: ['io.debezium.transforms.outbox.EventRouter'],
   doc: 'Turns each new row of an outbox table into the event that it holds, in the topic of its kind.',
   config: OUTBOX,

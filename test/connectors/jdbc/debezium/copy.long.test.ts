@@ -46,7 +46,7 @@ test("the manual's example follows a truncation, a new key and new types, with a
     { plugins: [jdbcSinkOfDebezium] },
   );
   const schemas = { 'key.converter.schemas.enable': true, 'value.converter.schemas.enable': true };
-  await start({ ...schemas, 'topic.prefix': 'shop', 'resync.automatic': true, 'topic.creation.default.partitions': 3 });
+  await start({ ...schemas, 'topic.prefix': 'shop', 'topic.creation.default.partitions': 3 });
   const login = { 'connection.username': server.user, 'connection.password': server.password };
   const url = `jdbc:postgresql://127.0.0.1:${server.port}/reports`;
   await connect.create('copy', { ...exampleOf('jdbc-changes.md', CLASS), ...login, 'connection.url': url, 'tasks.max': 2 });

@@ -2,8 +2,9 @@
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { CLIENTS, TcpProxy } from '../../../jepsen-lite/proxy.ts';
 import { until } from '../../../processes.ts';
+import { holdResyncs, WITH_OUTBOX } from '../../debezium/copies.ts';
 import { BINLOG, type Kind, LOGIN, type Mysql, startMysql } from '../server.ts';
-import { brief, FAST, KINDS, NAME, numbers, setUp, TABLE, withBinlog } from './scene.ts';
+import { brief, FAST, KINDS, numbers, setUp, TABLE, withBinlog } from './scene.ts';
 
 async function first<Row>(server: Mysql, statement: string): Promise<Row> {
   return ((await server.admin.query(statement))[0] as Row[])[0] as Row;
@@ -81,13 +82,13 @@ describe.each(KINDS)('a failover of %s', (kind) => {
     expect(all.at(-1)).toMatchObject({ after: { w: 1, id: 20_001 }, source: { server_id: 2, file: expect.stringMatching(/^other/) } });
   });
 
-  it('stops the task if the new primary lacks what the topics have, or if the position has no GTIDs', async () => {
+  it('stops a task with an outbox if the new primary lacks what the topics have, or if the position has no GTIDs', async () => {
     const { primary, replica, port, replicated, switchOver } = await startPair(kind);
     const { sql, start, catchUp, failure, database, stop, resume, offset, setOffset, cluster, task, validate } = await setUp(
       primary,
       TABLE,
     );
-    await start({ 'database.port': port });
+    await start({ ...WITH_OUTBOX, 'database.port': port });
     await replicated();
     expect((await validate({ 'database.server.id': 2 })).problems).toEqual([
       expect.stringContaining('A replica of the server has the id 2'),
@@ -120,16 +121,17 @@ describe.each([...KINDS.map((kind) => [kind, 'ON'] as const), ['MySQL', 'OFF'] a
     expect(brief(await changes('t', 1))).toEqual(['c:1']);
   });
 
-  it('stops if changes were purged, and with when_needed takes a snapshot and says what is lost', async () => {
+  it('stops with an outbox if changes were purged, and with when_needed takes a snapshot and says what is lost', async () => {
     const { sql, start, stop, resume, create, failure, changes, losses, stale } = await setUp(server(), TABLE);
-    await start();
+    await start(WITH_OUTBOX);
+    holdResyncs();
     await stop();
     await sql(`INSERT INTO t VALUES (1, '')`);
     await purge(server());
     await resume();
     expect(await failure()).toMatch(/binlog_expire_logs_seconds.*binlog retention hours.*connect resync --all/);
     await stop();
-    await create({ 'snapshot.mode': 'when_needed' });
+    await create({ ...WITH_OUTBOX, 'snapshot.mode': 'when_needed' });
     await resume();
     expect(brief(await changes('t', 1))).toEqual(['r:1']);
     await losses(/gap/);

@@ -1,5 +1,6 @@
 /** When the source calls a table stale, and that a resync then makes its topic equal to it. */
 import { describe, expect, it } from 'vitest';
+import { emptyDropped, holdResyncs, WITH_OUTBOX } from '../../debezium/copies.ts';
 import { snapshotsOf } from '../../debezium/snapshots.ts';
 import { brief, KINDS, NAME, replay, setUp, TABLE, withBinlog } from './scene.ts';
 
@@ -23,6 +24,7 @@ describe.each(KINDS)('with %s', (kind) => {
 
   it('keeps a table stale through a crash, and no table that was altered harmlessly', async () => {
     const { sql, stale, connect, catchUp } = await started(`${ROWS}; CREATE TABLE u LIKE t`);
+    holdResyncs();
     await sql(`ALTER TABLE u ADD w int, ADD INDEX (w), COMMENT 'x'; CREATE TABLE fresh LIKE t; ALTER TABLE t ADD n int DEFAULT 7`);
     await stale({ t: /new column n has values/ });
     await connect.crash();
@@ -32,36 +34,42 @@ describe.each(KINDS)('with %s', (kind) => {
   });
 
   it('repairs a table by itself after each kind of migration', async () => {
-    const { sql, isRepaired } = await started(ROWS, { 'resync.automatic': true, 'resync.dropped.delay.ms': 0 });
+    const { sql, connect, stale, changes, isRepaired } = await started(ROWS);
     for (const migration of [
       `TRUNCATE t; INSERT INTO t VALUES (2, 'long'), (3, 'longer'), (4, 'long')`,
       'ALTER TABLE t MODIFY v varchar(4)',
       'CREATE TABLE n LIKE t; ALTER TABLE n ADD UNIQUE (v); INSERT IGNORE INTO n SELECT * FROM t; RENAME TABLE t TO o, n TO t; DROP TABLE o',
       `DROP TABLE t; ${TABLE}; INSERT INTO t VALUES (9, 'z')`,
-      'DROP TABLE t',
     ]) {
       await sql(migration);
       await isRepaired();
     }
+    await sql('DROP TABLE t');
+    await stale({ t: /dropped/ });
+    expect(replay(await changes('t'))).toHaveLength(1);
+    await emptyDropped(connect, NAME, () => false);
+    await stale({});
+    expect(replay(await changes('t'))).toEqual([]);
   });
 
-  it('marks the tables that have records after a reset of the offsets', async () => {
+  it('resyncs the tables that have records after a reset of the offsets', async () => {
     const route = {
       transforms: 'r',
       'transforms.r.type': 'RegexRouter',
       'transforms.r.regex': 'db\\.(.*)',
       'transforms.r.replacement': '$1',
     };
-    const { sql, stop, resume, connect, stale } = await started(`${ROWS}; CREATE TABLE unwritten LIKE t`, route);
+    const { sql, stop, resume, connect, database, records } = await started(`${ROWS}; CREATE TABLE unwritten LIKE t`, route);
     await stop();
     await sql('DELETE FROM t WHERE id = 1');
     await connect.ask((all, call) => all.alterOffsets(NAME, undefined, call));
     await resume();
-    await stale({ t: /without an offset/ });
+    expect((await records(`${database}.t`, 6)).at(-1)).toMatchObject({ key: '{"id":1}', value: null });
   });
 
   it('marks all tables if the offset is moved', async () => {
     const { sql, stop, resume, setOffset, stale } = await started(ROWS);
+    holdResyncs();
     await stop();
     await sql('DELETE FROM t WHERE id = 1');
     const [[{ File, Position }]] = await sql(kind === 'MySQL' ? 'SHOW BINARY LOG STATUS' : 'SHOW MASTER STATUS');
@@ -70,9 +78,10 @@ describe.each(KINDS)('with %s', (kind) => {
     await stale({ t: /offset was moved/ });
   });
 
-  it('continues after a restore of the server when it gets the command that its error names', async () => {
+  it('continues with an outbox after a restore of the server when it gets the command that its error names', async () => {
     const { sql, stop, resume, failure, connect, send, isRepaired, changes } = await started(
       `${ROWS}; CREATE TABLE u LIKE t; INSERT INTO u VALUES (1, '')`,
+      WITH_OUTBOX,
     );
     await stop();
     await sql(`DELETE FROM t WHERE id = 1; INSERT INTO t VALUES (3, 'c'); DROP TABLE u`);
@@ -87,8 +96,8 @@ describe.each(KINDS)('with %s', (kind) => {
     expect(replay(await changes('u'))).toEqual([]);
   });
 
-  it('continues after a restore by itself with automatic resyncs, and reads the rows only once', async () => {
-    const { sql, stop, resume, isRepaired, changes } = await started(ROWS, { 'resync.automatic': true, 'snapshot.mode': 'when_needed' });
+  it('continues after a restore by itself, and reads the rows only once', async () => {
+    const { sql, stop, resume, isRepaired, changes } = await started(ROWS, { 'snapshot.mode': 'when_needed' });
     await stop();
     await sql('DELETE FROM t WHERE id = 1');
     await resetBinlog();

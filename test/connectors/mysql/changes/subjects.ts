@@ -58,7 +58,6 @@ export function withChanges(kind: Kind): SourceSubject<Place> {
       },
       history: {
         replace: () => server().admin.query(kind === 'MySQL' ? 'RESET BINARY LOGS AND GTIDS' : 'RESET MASTER'),
-        fails: /another history.*connect resync --all/,
       },
       neighbour: () => prepare(server(), server().port),
       values: {},

@@ -171,10 +171,6 @@ describe.each(KINDS)('with %s', (kind) => {
     await shows(/c0 is 2\^63 or more/, /c1 has a year below 100/, /c2 does not fit/);
     await losses('skipped 6 values');
     const { warnings } = await validate({ 'time.precision.mode': 'connect' });
-    expect(warnings.map((line) => line.split(':')[0])).toEqual([
-      'nullable.defaults.enabled',
-      'bigint.unsigned.handling.mode',
-      'time.precision.mode',
-    ]);
+    expect(warnings.map((line) => line.split(':')[0])).toEqual(['bigint.unsigned.handling.mode', 'time.precision.mode']);
   });
 });

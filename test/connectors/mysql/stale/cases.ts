@@ -34,7 +34,7 @@ export const HARMLESS = [
     `ADD INDEX j (b) | ADD UNIQUE u (a) | ADD FULLTEXT (b) | DROP INDEX i | RENAME INDEX i TO j | COMMENT 'x' | FORCE
     | ENGINE = InnoDB | ENGINE = MyISAM | ROW_FORMAT = COMPACT | AUTO_INCREMENT = 99 | ALGORITHM = COPY, ADD INDEX j (b) | ORDER BY b
     | DEFAULT CHARSET = latin1 | CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_bin | ADD CHECK (a < 9) | DISABLE KEYS
-    | ADD c text | ADD c int DEFAULT NULL FIRST | ADD c timestamp NULL | ADD (c json, d date)
+    | ADD c text | ADD c int DEFAULT NULL FIRST | ADD c timestamp NULL | ADD (c json, d date) | ALTER a SET DEFAULT 3
     | MODIFY a bigint | MODIFY a int COMMENT 'x' AFTER b | MODIFY b varchar(300) NOT NULL | MODIFY b text | ALTER b SET DEFAULT 'y'
     | MODIFY id int NOT NULL | DROP secret | MODIFY secret tinyint NOT NULL | PARTITION BY HASH (id) PARTITIONS 2`,
   ),
@@ -56,7 +56,7 @@ export const STALE = [
     `ADD c int DEFAULT 5 | ADD c int NOT NULL | ADD c int AS (a + 1) | ADD c int DEFAULT (a) | DROP a | DROP a, ADD a int
     | RENAME COLUMN a TO c | CHANGE a A int | CHANGE secret c int | CHANGE a secret int, CHANGE secret a int
     | MODIFY a int NOT NULL | MODIFY a tinyint | MODIFY a bigint unsigned | MODIFY a decimal(12, 2) | MODIFY a int AS (id) STORED
-    | ALTER a SET DEFAULT 3 | MODIFY b varchar(4) NOT NULL | MODIFY b char(9) NOT NULL | MODIFY b varbinary(20) NOT NULL
+    | MODIFY b varchar(4) NOT NULL | MODIFY b char(9) NOT NULL | MODIFY b varbinary(20) NOT NULL
     | CONVERT TO CHARACTER SET ascii | MODIFY id bigint AUTO_INCREMENT | DROP PRIMARY KEY, ADD PRIMARY KEY (id, b) | ENGINE = BLACKHOLE
     | DISCARD TABLESPACE | RENAME TO u | ADD SYSTEM VERSIONING | FROBNICATE`,
   ),

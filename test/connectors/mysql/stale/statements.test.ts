@@ -21,7 +21,6 @@ test.each(STALE.map(([setUp, sql]) => [sql, setUp]))('%s makes the table stale',
 
 test('the settings decide what is in a record', () => {
   const table = 'CREATE TABLE t (id int PRIMARY KEY, a int, b varchar(5))';
-  expect(causesOf(table, 'ALTER TABLE t ALTER a SET DEFAULT 3', { 'nullable.defaults.enabled': 'false' })).toEqual([]);
   expect(causesOf(table, 'ALTER TABLE t MODIFY a bigint', { 'message.key.columns': 'db.t:a' })).toEqual(['t: Its key was changed.']);
   expect(causesOf(table, 'ALTER TABLE t DROP PRIMARY KEY', { 'message.key.columns': 'db.t:id' })).toEqual([]);
   const typed = { 'message.key.columns': 'db.t:b', 'column.propagate.source.type': '.*' };
