@@ -944,6 +944,8 @@ const SQL_EVENTS: LogEvents = {
   'sql.upkeep-failed': ['warn'],
   /** A new or replacing materialized view has caught up with its inputs. A replacement now answers, and corrects the view's topic. */
   'sql.view-built': ['info'],
+  /** An input of a materialized view has changed its columns, so the new `query` computes the view again. It then replaces the old one. */
+  'sql.view-rebuilding': ['info'],
 };
 
 /** The events of streams applications. */

@@ -66,6 +66,8 @@ export interface PersistentQuery {
   readonly build?: 'filling' | 'replacing' | undefined;
   /** For a view, the id that each input topic had when the query was created, by the topic's name. */
   readonly inputIds?: Readonly<Record<string, string>> | undefined;
+  /** For a view, the start offsets that each input topic had then. A missing offset is 0. */
+  readonly inputStarts?: Readonly<Record<string, readonly number[]>> | undefined;
   /** Set while the query is paused because a link did not bring this topic along with it. See `adoption.ts`. */
   readonly uncopiedTopic?: string | undefined;
   /** True if this cluster has removed the owner. It is stored for a cluster that copies the catalog, and cannot ask this one's brokers. */

@@ -17,7 +17,12 @@ export function writerIn(headers: readonly RecordHeader[]): string | undefined {
   return value ? binaryOf(value) : undefined;
 }
 
+/** Returns the number of the query that wrote a record, or NaN if no view did. */
+export function generationIn(headers: readonly RecordHeader[]): number {
+  return Number.parseInt(writerIn(headers) ?? '', 10);
+}
+
 /** Whether a query older than the one with the number `generation` wrote the record. The newer query overwrites or deletes it. */
 export function isSuperseded(headers: readonly RecordHeader[], generation: number): boolean {
-  return Number.parseInt(writerIn(headers) ?? '', 10) < generation;
+  return generationIn(headers) < generation;
 }

@@ -22,6 +22,10 @@ const RECORDS_PER_TURN = 2_000;
 
 const RECORDS_AT_ONCE = 10_000;
 
+/** How many partitions `oldestRecords` reads, and how many offsets of each. */
+const OLDEST_PARTITIONS = 16;
+const OLDEST_OFFSETS = 16;
+
 /** The cluster's topics as the caller of one call may use them. It lives as long as that call, whose signal aborts its requests. */
 export class CallerTopics implements Topics, Authorizer {
   readonly rights: Rights;
@@ -164,6 +168,15 @@ export class CallerTopics implements Topics, Authorizer {
         await nextTurn(environment);
       }
     }
+  }
+
+  async *oldestRecords(topic: string) {
+    await this.require('read', topic);
+    const { client } = this.#cluster.site;
+    const ranges = await resolveRanges(client, topic, this.#cluster.partitionsOf(topic), {}, this.#signal);
+    const trimmed = ranges.filter(({ from }) => from > 0).slice(0, OLDEST_PARTITIONS);
+    const heads = trimmed.map((range) => ({ ...range, to: Math.min(range.to, range.from + OLDEST_OFFSETS) }));
+    yield* readBatches(client, topic, heads, this.#signal);
   }
 
   async sample(topic: string) {

@@ -47,7 +47,7 @@ import { createDataSource, preparePull, readsOnlyState } from './pull.ts';
 import { preparePush } from './push.ts';
 import { fetchStatuses } from './statuses.ts';
 import { ClusterTopics } from './topics.ts';
-import { awaitBuild } from './view-builds.ts';
+import { awaitBuild, awaitFilled } from './view-builds.ts';
 import { visibleCatalog, visibleStatus, withoutLiterals } from './visible.ts';
 import { SourceWarnings } from './warnings.ts';
 
@@ -102,8 +102,9 @@ export class SqlEngine {
       changed();
       wakeup.wake();
     });
+    const contextOf = (call: EngineCall) => this.#contextOf(call);
     const persistent = new PersistentQueries(
-      { site, catalogLog, control, failures, processingLog, onOwnerRemoved: wakeup.wake },
+      { site, catalogLog, control, failures, processingLog, contextOf, onOwnerRemoved: wakeup.wake },
       wakeup.wake,
     );
     this.workerId = site.workerId;
@@ -143,7 +144,8 @@ export class SqlEngine {
     if (isCatalogStatement(statement)) {
       const change = await applyStatement(this.#parts, statement, this.#contextOf(call));
       const { commandId, queryId, isSkipped } = change;
-      if (!isSkipped) site.log.info('sql.catalog-changed', { command: commandId, query: queryId, principal: call.caller.principal });
+      if (change.edits.length > 0)
+        site.log.info('sql.catalog-changed', { command: commandId, query: queryId, principal: call.caller.principal });
       const startsView = statement.kind === 'createView' && !isSkipped;
       const { message, warnings } = startsView ? await awaitBuild(this.#parts, change, call.signal) : change;
       return { kind: 'change', commandId, message, warnings, queryId, isSkipped, version: catalogLog.version };
@@ -300,7 +302,7 @@ export class SqlEngine {
   }
 
   #contextOf({ caller, settings, signal }: EngineCall, trustsKnown = false): StatementContext & { readonly topics: CallerTopics } {
-    const { site, catalogLog, topics, processingLog } = this.#parts;
+    const { site, catalogLog, topics, processingLog, warnings } = this.#parts;
     const { functions, host } = site;
     const own = new CallerTopics(topics, caller, signal, trustsKnown);
     return {
@@ -308,6 +310,7 @@ export class SqlEngine {
       topics: own,
       authorizer: own,
       builtInStream: (name) => processingLog.streamNamed(name, signal),
+      conditionOf: (query) => warnings.conditionOf(query),
       functions,
       host,
       settings,
@@ -322,8 +325,14 @@ export class SqlEngine {
    */
   async #preparePull(query: Query, call: EngineCall, slot: QuerySlot): Promise<PreparedQuery> {
     const { catalogLog, persistent, warnings } = this.#parts;
-    const prepare = async (context: StatementContext) => {
-      const plan = await planPull(query, context);
+    const prepare = async (given: StatementContext) => {
+      let context = given;
+      let plan = await planPull(query, context);
+      // A view may be planned again before it is built, and then has other columns.
+      if (await awaitFilled(this.#parts, plan.sources, context.catalog, call.signal)) {
+        context = this.#contextOf(call);
+        plan = await planPull(query, context);
+      }
       if (call.script !== undefined) this.#lookups.remember(call.script, plan, context.catalog);
       return preparePull(plan, createDataSource(this.#parts, context.catalog, slot), slot, warnings);
     };

@@ -62,12 +62,13 @@ export class PersistentQueries {
   }
 
   /**
-   * Returns a table that waits until the view's query has started on this worker, or undefined if that query is paused or failing. The
-   * view's topic is no substitute meanwhile, because it lacks rows until a replacement has corrected it.
+   * Returns a table that waits until the view's query has started on this worker, or undefined if that query is paused, failing or
+   * waits for a rebuild. The view's topic is no substitute meanwhile, because it lacks rows until a replacement has corrected it.
    */
   startingView(catalog: Catalog, name: string): StoredTable | undefined {
     const query = keepersOf(catalog).get(name);
     if (query?.plan.view === undefined || this.stateOf(query) !== 'RUNNING') return undefined;
+    if (this.runners.get(query.application)?.awaitsRebuild) return undefined;
     const started = (signal: AbortSignal) => this.#awaitTable(catalog, query, signal);
     return {
       get: async (key, span, signal) => (await started(signal)).get(key, span, signal),

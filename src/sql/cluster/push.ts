@@ -16,11 +16,13 @@ import { readsExistingRecords } from '../statements/settings.ts';
 import type { Query } from '../syntax/tree.ts';
 import { buildTopology } from '../topology/build.ts';
 import type { ResultBatch } from './calls.ts';
+import { CapturedEnds } from './captured-ends.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import { delaysOf, upstreamOf } from './chains.ts';
 import { Feed, type FeedTopic, type RecordConsumer } from './feed.ts';
 import type { PreparedQuery, QuerySlot } from './open-queries.ts';
 import type { ProcessingLog } from './processing-log.ts';
+import { PushInputs } from './push-inputs.ts';
 import { ResultBuffer } from './result-buffer.ts';
 import { topicAccessOf } from './rights.ts';
 import type { ClusterTopics } from './topics.ts';
@@ -57,14 +59,15 @@ export async function preparePush(
   const { read } = topicAccessOf({ root });
   const onFailure = (failure: Failure) => processingLog.rowFailed({ id: slot.id, owner: slot.owner, read }, failure);
   const notes = new FieldNotes();
+  const inputs = new PushInputs(root, await CapturedEnds.fetch(topics.site.client, root, context), catalogLog, slot);
   const building = { application: 'push', functions, host, registry: context.topics.registry, signal, notes, emit: results.add, onFailure };
   const plan: Plan = { version: PLAN_VERSION, rules: 2, jsonKeyOrder: 'C', dialect: resolution.dialect.name, root, settings };
-  const { definition } = await buildTopology(plan, building);
+  const { definition } = await buildTopology(plan, { ...building, schemas: inputs });
   const isMerged = read.some((topic) => topics.partitionsOf(topic) > 1);
   const running = { partitionsOf: () => 1, nowMs: host.wallMs(), hasClock: true, isMerged, cacheBytes: CACHE_BYTES, written() {} };
   const run = new MemoryRun({ ...definition, delays: delaysOf(context.catalog, root) }, running);
   const isOrdered = stepsOf(root).some(({ kind }) => ['aggregate', 'join', 'rank'].includes(kind));
-  const specs = read.map((topic) => feedTopicOf(run, topic, { isEarliest, isOrdered, clock: host }));
+  const specs = read.map((topic) => feedTopicOf(run, topic, { isEarliest, isOrdered, clock: host, inputs }));
   const writersOf = (topic: string) => upstreamOf(catalogLog.catalog, topic);
   const feed = await Feed.open(topics, slot, specs, { quietAfterMs: definition.quietAfterMs, writersOf });
   let stateBytes = 0;
@@ -115,15 +118,16 @@ interface FeedTopicOptions {
   /** Whether records must be read in the order of time. False if each result depends on only one record. */
   readonly isOrdered: boolean;
   readonly clock: Host;
+  readonly inputs: PushInputs;
 }
 
-function feedTopicOf({ plan, timeBound }: MemoryRun, topic: string, { isEarliest, isOrdered, clock }: FeedTopicOptions): FeedTopic {
+function feedTopicOf({ plan, timeBound }: MemoryRun, topic: string, { isEarliest, isOrdered, clock, inputs }: FeedTopicOptions): FeedTopic {
   const sources = plan.topology.nodes.flatMap(({ source }) => (source?.topic === topic ? source : []));
   const bound = new TimeBound(clock, timeBound.maxAheadMs, true);
   return {
     topic,
     from: isEarliest ? 'beginning' : sources.some(({ isTable }) => isTable) ? 'silent' : 'end',
-    load: loaderOf(sources),
+    load: inputs.loaderOf(topic, loaderOf(sources)),
     timing: isOrdered ? plan.timing.ofTopic(topic) : undefined,
     timeOf: (partition) => new PartitionTime(sources, partition, false, bound),
   };

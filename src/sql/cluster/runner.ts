@@ -18,6 +18,7 @@ import type { CatalogLog } from './catalog-log.ts';
 import { delaysOf, upstreamOf } from './chains.ts';
 import type { FailureLog } from './failure-log.ts';
 import { FieldReports } from './field-reports.ts';
+import { InputWatch, type InputWatchDependencies } from './input-watch.ts';
 import type { EngineContext } from './options.ts';
 import type { LoggedQuery, ProcessingLog } from './processing-log.ts';
 import { requireAccess, topicAccessOf, watchAccess } from './rights.ts';
@@ -33,11 +34,8 @@ const MAX_RETRY_MS = 10_000;
 const RECOVERY_MS = 5_000;
 
 /** What is needed to keep a persistent query running. `site` has the SQL engine's options and shared services. */
-export interface RunnerDependencies {
-  readonly site: EngineContext;
-  readonly catalogLog: CatalogLog;
+export interface RunnerDependencies extends InputWatchDependencies {
   readonly control: CatalogControl;
-  readonly failures: FailureLog;
   readonly processingLog: ProcessingLog;
   /** Called when a query has stopped because its owner was removed, and the catalog does not say so yet. */
   readonly onOwnerRemoved: () => void;
@@ -61,16 +59,17 @@ export class Runner {
   readonly #processingLog: ProcessingLog;
   readonly #logged: LoggedQuery;
   readonly #fields: FieldReports;
+  readonly #inputs: InputWatch;
   readonly #stopping = new AbortController();
   #failuresInRow = 0;
+  /** True once a failure has been retried because an input may have changed, until the query has recovered. */
+  #hasRetriedForInputs = false;
 
   /** Starts the runner. It first waits for `previous`, the end of the same application's last runner on this worker. */
-  constructor(
-    { site, catalogLog, control, failures, processingLog, onOwnerRemoved }: RunnerDependencies,
-    query: PersistentQuery,
-    previous: Promise<void> | undefined,
-  ) {
+  constructor(parts: RunnerDependencies, query: PersistentQuery, previous: Promise<void> | undefined) {
+    const { site, catalogLog, control, failures, processingLog, onOwnerRemoved } = parts;
     this.query = query;
+    this.#inputs = new InputWatch(parts, query);
     this.#site = site;
     this.#catalogLog = catalogLog;
     this.#control = control;
@@ -86,13 +85,18 @@ export class Runner {
     return this.#stopping.signal.aborted;
   }
 
+  /** Whether the view's query has ended its work, and waits for a new plan of its statement to be built. */
+  get awaitsRebuild(): boolean {
+    return this.running === undefined && this.#inputs.isRebuilding;
+  }
+
   stop(): void {
     this.running = undefined;
     this.#stopping.abort();
   }
 
   async #run(previous: Promise<void> | undefined): Promise<void> {
-    const { environment, log } = this.#site;
+    const { environment } = this.#site;
     const { signal } = this.#stopping;
     await previous;
     for (let isFirst = true; !signal.aborted; isFirst = false) {
@@ -104,15 +108,17 @@ export class Runner {
         if (signal.aborted) break;
         const isNoted = this.#catalogLog.catalog.queries.get(this.query.id)?.isOwnerRemoved;
         if (hasCode(error, 'OWNER_REMOVED') && !isNoted) this.#onOwnerRemoved();
-        // Retries a first failed start without reporting it, because a broker may not know the query's new topics yet.
-        if (isFirst && this.running === undefined) {
+        // Retries a first failed start without reporting it, because a broker may not know the query's new topics yet. So does a failure
+        // that a changed input may have caused, because the next attempt may start a rebuild.
+        const mayRebuild = this.#inputs.hasNews && !this.#hasRetriedForInputs;
+        this.#hasRetriedForInputs ||= mayRebuild;
+        const isRetried = mayRebuild || (isFirst && this.running === undefined);
+        this.running = undefined;
+        if (isRetried) {
           await pause(environment, FIRST_RETRY_MS / 2, signal);
           continue;
         }
-        log.error('sql.query-failed', { query: this.query.id, error });
-        this.running = undefined;
-        void this.#failures.failed(this.query, error);
-        if (this.#failuresInRow === 0) this.#processingLog.queryStopped(this.#logged, error);
+        if (!this.#inputs.isRebuilding) this.#report(error);
       }
       this.running = undefined;
       const waitMs = exponentialMs(this.#failuresInRow++, FIRST_RETRY_MS, MAX_RETRY_MS);
@@ -122,12 +128,19 @@ export class Runner {
     await this.#fields.flush();
   }
 
+  #report(error: unknown): void {
+    this.#site.log.error('sql.query-failed', { query: this.query.id, error });
+    void this.#failures.failed(this.query, error);
+    if (this.#failuresInRow === 0) this.#processingLog.queryStopped(this.#logged, error);
+  }
+
   async #attempt(signal: AbortSignal): Promise<void> {
     const site = this.#site;
     const { client, platform, functions, host, directory, limits, url, incidents } = site;
     const { plan, application, revision, owner } = this.query;
     const access = topicAccessOf(plan);
     await requireAccess(site, owner, access, signal);
+    await this.#inputs.check(signal);
     const registry = new Rights(site, owner).registry(signal);
     const onFailure = (failure: Failure) => this.#processingLog.rowFailed(this.#logged, failure);
     const built = await buildTopology(plan, {
@@ -138,6 +151,7 @@ export class Runner {
       signal,
       ordersSink: true,
       notes: this.#fields.notes,
+      schemas: this.#inputs,
       onFailure,
       isLive: () => this.#isLive(),
     });
@@ -163,6 +177,7 @@ export class Runner {
       untilEnded,
       (stop: AbortSignal) => watchAccess(site, owner, access, stop),
       (stop: AbortSignal) => this.#watchHealth(instance, stop),
+      (stop: AbortSignal) => this.#inputs.follow(stop),
       (stop: AbortSignal) => completeBuild({ site, catalogLog: this.#catalogLog }, this.query, isRunning, stop),
     ];
     if (view !== undefined) jobs.push((stop) => watchInputIds(site, this.query, stop));
@@ -186,6 +201,7 @@ export class Runner {
       await this.#fields.flush();
       if (wasRestoring || isRestoring()) continue;
       this.#failuresInRow = 0;
+      this.#hasRetriedForInputs = false;
       void this.#failures.recovered(this.query);
     }
   }

@@ -1,9 +1,10 @@
-/** Notices when the query of a new or replacing view has caught up with its inputs, and lets a statement wait for that. */
+/** Notices when the query of a new or replacing view has caught up with its inputs, and lets statements wait for that. */
 
 import { FlotillaError } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import { Upstream } from '../../streams/merge/upstream.ts';
-import type { PersistentQuery } from '../catalog/catalog.ts';
+import type { Catalog, PersistentQuery } from '../catalog/catalog.ts';
+import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import type { CatalogChange } from '../statements/context.ts';
 import { finishBuild } from '../statements/views.ts';
@@ -11,7 +12,7 @@ import type { QueryStatus } from './calls.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import type { EngineContext } from './options.ts';
 
-/** How long CREATE waits for its view. A longer build continues in the background. */
+/** How long a statement waits for a view. A longer build continues in the background. */
 export const BUILD_WAIT_MS = 30_000;
 const POLL_MS = 50;
 const RETRY_MS = 500;
@@ -21,6 +22,14 @@ const FIRST_COMMIT_MS = 200;
 interface BuildDependencies {
   readonly site: EngineContext;
   readonly catalogLog: CatalogLog;
+}
+
+interface WaitDependencies extends BuildDependencies {
+  readonly persistent: { stateOf(query: PersistentQuery): QueryStatus['state'] };
+}
+
+function isFilling(catalog: Catalog, name: string): boolean {
+  return catalog.creatorOf(name)?.build === 'filling';
 }
 
 /**
@@ -36,7 +45,8 @@ export async function completeBuild(
   const { client, environment, log } = site;
   const isBuilding = () => !signal.aborted && catalogLog.catalog.queries.get(query.id)?.build !== undefined;
   const upstream = new Upstream(client, environment, () => [query.application]);
-  while (isBuilding() && !isRunning()) await pause(environment, POLL_MS, signal);
+  const hasFillingInput = () => query.sources.some((name) => isFilling(catalogLog.catalog, name));
+  while (isBuilding() && (!isRunning() || hasFillingInput())) await pause(environment, POLL_MS, signal);
   while (isBuilding()) {
     try {
       await pause(environment, FIRST_COMMIT_MS, signal);
@@ -58,22 +68,53 @@ export async function completeBuild(
  * the message for the user.
  * @throws SqlError if another statement has dropped the view, or has canceled or replaced its new query
  */
-export async function awaitBuild(
-  { site, catalogLog, persistent }: BuildDependencies & { readonly persistent: { stateOf(query: PersistentQuery): QueryStatus['state'] } },
-  change: CatalogChange,
-  signal: AbortSignal,
-): Promise<CatalogChange> {
-  const { environment } = site;
-  const deadlineMs = environment.monotonicMs() + BUILD_WAIT_MS;
-  const current = () => catalogLog.catalog.queries.get(change.queryId ?? '');
+export async function awaitBuild(parts: WaitDependencies, change: CatalogChange, signal: AbortSignal): Promise<CatalogChange> {
+  const { catalogLog, persistent } = parts;
+  const started = catalogLog.catalog.queries.get(change.queryId ?? '');
+  // A view whose input changes meanwhile gets another query with the same statement.
+  const current = () =>
+    started && catalogLog.catalog.writersOf(started.target).findLast(({ statement }) => statement === started.statement);
   const isProgressing = (query = current()) => query?.build !== undefined && persistent.stateOf(query) === 'RUNNING';
-  const mayWait = () => !signal.aborted && !site.signal.aborted && environment.monotonicMs() < deadlineMs;
-  while (isProgressing() && mayWait()) await pause(environment, POLL_MS, signal);
+  await waitWhile(parts, isProgressing, signal);
   const query = current();
   if (query === undefined) throw new SqlError(`Another statement has ended the query ${change.queryId} before its view was built.`);
   if (query.build === undefined) return change;
-  const meanwhile = query.build === 'replacing' ? 'The old version answers until then.' : 'Its answers are incomplete until then.';
-  const progress = isProgressing() ? 'SHOW MATERIALIZED VIEWS shows its lag.' : `Its query has stopped, and EXPLAIN ${query.id} says why.`;
-  const message = `The view ${query.target} is not built yet. ${meanwhile} ${progress}`;
+  const meanwhile = query.build === 'replacing' ? 'The old version answers until then.' : 'It cannot be read until then.';
+  const message = `The view ${query.target} is not built yet. ${meanwhile} ${progressOf(parts, query)}`;
   return { ...change, message: `Started the query ${query.id}.`, warnings: [...(change.warnings ?? []), { message }] };
+}
+
+/**
+ * Waits until the new views among a pull query's sources are built, because they lack rows until then. Returns false if there are none.
+ * @throws FlotillaError QUERY_FAILED if one has stopped, or is not built within {@link BUILD_WAIT_MS}
+ */
+export async function awaitFilled(
+  parts: WaitDependencies,
+  sources: readonly Source[],
+  planned: Catalog,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const { catalogLog, persistent } = parts;
+  const names = sources.filter(({ isView, name }) => isView && isFilling(planned, name)).map(({ name }) => name);
+  if (names.length === 0) return false;
+  await catalogLog.sync(signal);
+  const unfilled = () => names.flatMap((name) => catalogLog.catalog.creatorOf(name) ?? []).find(({ build }) => build === 'filling');
+  const isProgressing = (query = unfilled()) => query !== undefined && persistent.stateOf(query) === 'RUNNING';
+  await waitWhile(parts, isProgressing, signal);
+  const query = unfilled();
+  if (query !== undefined)
+    throw new FlotillaError('QUERY_FAILED', `The view ${query.target} is not built yet. ${progressOf(parts, query)}`);
+  return true;
+}
+
+async function waitWhile({ site }: BuildDependencies, isProgressing: () => boolean, signal: AbortSignal): Promise<void> {
+  const { environment } = site;
+  const deadlineMs = environment.monotonicMs() + BUILD_WAIT_MS;
+  const mayWait = () => !signal.aborted && !site.signal.aborted && environment.monotonicMs() < deadlineMs;
+  while (isProgressing() && mayWait()) await pause(environment, POLL_MS, signal);
+}
+
+function progressOf({ persistent }: WaitDependencies, query: PersistentQuery): string {
+  const isRunning = persistent.stateOf(query) === 'RUNNING';
+  return isRunning ? 'SHOW MATERIALIZED VIEWS shows its lag.' : `Its query has stopped, and EXPLAIN ${query.id} says why.`;
 }

@@ -58,6 +58,14 @@ export class SourceWarnings {
     return [...new Map(sources.flatMap((source) => this.of(source)).map((warning) => [warning.message, warning])).values()];
   }
 
+  conditionOf(query: PersistentQuery): 'failing' | 'incomplete' | 'sound' {
+    const { persistent, incidents } = this.#parts;
+    if (persistent.stateOf(query) === 'ERROR') return 'failing';
+    const entries = byApplication(incidents.entries).get(query.application) ?? [];
+    const losses = sumOfLosses(entries.map((entry) => entry.losses));
+    return Object.values(losses).some((loss) => (loss?.count ?? 0) > 0) ? 'incomplete' : 'sound';
+  }
+
   #find({ name, topic }: Source): QueryWarning[] {
     const { catalogLog, persistent, incidents } = this.#parts;
     const { sources, queries } = catalogLog.catalog;

@@ -58,6 +58,13 @@ export interface Guess {
    * query would take them for rows.
    */
   readonly refusesChangeEvents?: true;
+  /** True if the topic had no record when the query was planned, so that not even its format is known. */
+  readonly wasEmpty?: true;
+}
+
+/** Whether a query may use a field of its source. A table's state also holds the columns that only a later version may use. */
+export function mayUse({ hasStar, names }: Guess, field: string): boolean {
+  return hasStar || names.includes(field.toUpperCase());
 }
 
 /**
@@ -83,6 +90,10 @@ export interface FieldListener {
 export interface GuessContext {
   readonly guess: Guess;
   readonly listener: FieldListener | undefined;
+  /** Called when a captured table's key or value has a schema that this reader has not met before. */
+  readonly onNewSchema?: (() => void) | undefined;
+  /** Called for each row of a captured table whose schema lacks a column that the query uses. That column is read as null. */
+  readonly onMissingColumn?: ((column: string) => void) | undefined;
   /** Called with the reason for each value that does not fit its guessed type, and is read as null. */
   misfit(reason: string): void;
 }

@@ -40,12 +40,16 @@ export class FieldNotes {
     };
   }
 
-  listenerOf({ topic, guess }: Source): FieldListener {
+  /** `onSeen` is called whenever a record has one of the source's unseen fields. */
+  listenerOf({ topic, guess }: Source, onSeen?: () => void): FieldListener {
     const add = (notes: FieldNote[], path: string) => {
       if (!has(notes, { topic, path })) notes.push({ topic, path });
     };
     return {
-      seen: (path) => add(this.seen, path),
+      seen: (path) => {
+        add(this.seen, path);
+        onSeen?.();
+      },
       omitted: (path) => {
         if (this.#hidden.length < MAX_OMITTED && guess?.aliases?.includes(path.toUpperCase())) add(this.#hidden, path);
         if (this.omitted.length < MAX_OMITTED) add(this.omitted, path.slice(0, MAX_PATH_CHARS));

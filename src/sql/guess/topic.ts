@@ -29,6 +29,7 @@ export interface GuessOptions {
 interface SampleFindings {
   readonly inferred: InferredTopic;
   readonly captured: CapturedTable | undefined;
+  readonly isEmpty: boolean;
   /** See `Guess.refusesChangeEvents`. */
   readonly refusesChangeEvents: boolean;
   /** True if a materialized view has written the topic, and the statement reads it as that view's rows. */
@@ -43,6 +44,8 @@ export class GuessedTopic {
   readonly name: string;
   /** The table whose change events the topic holds, if it does. */
   readonly captured: CapturedTable | undefined;
+  /** True if the sample has found no value. */
+  readonly isEmpty: boolean;
   /** If true, the topic gets a key column even if no sampled record has a key. Set when the query names the key. */
   isKeyNamed = false;
   /** Whether the latest search stopped before the end of the topic. */
@@ -69,13 +72,14 @@ export class GuessedTopic {
     const refusesChangeEvents = isEmpty && captured === undefined && !meansEvents;
     const isFromView = !isEmpty && records.every(({ key, headers = [] }) => key !== null && writerIn(headers) !== undefined);
     const isViewTable = isFromView && prefersRows && earlier?.kind !== 'STREAM';
-    return new GuessedTopic({ inferred, captured, refusesChangeEvents, isViewTable }, usage, topics, earlier);
+    return new GuessedTopic({ inferred, captured, isEmpty, refusesChangeEvents, isViewTable }, usage, topics, earlier);
   }
 
   private constructor(findings: SampleFindings, usage: NameUsage, topics: Topics, earlier: Source | undefined) {
     const { inferred } = findings;
     this.name = inferred.value.topic;
     this.captured = findings.captured;
+    this.isEmpty = findings.isEmpty;
     this.#isViewTable = findings.isViewTable;
     this.#inferred = inferred;
     this.#refusesChangeEvents = findings.refusesChangeEvents;
@@ -170,6 +174,7 @@ export class GuessedTopic {
         hasStar,
         unseen,
         ...(aliases.length > 0 && { aliases }),
+        ...(this.isEmpty && { wasEmpty: true }),
         ...(this.#refusesChangeEvents && { refusesChangeEvents: true }),
       },
     };

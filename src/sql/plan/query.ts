@@ -23,7 +23,7 @@ function select(query: Query, dialect: Dialect, resolve: Resolve, isPersistent: 
   const counts = new Map<string, number>();
   const tasks: (() => void)[] = [];
   let sources = 0;
-  const selection = planSelect(query, {
+  const planner: Planner = {
     dialect,
     isPersistent,
     later: (task) => void tasks.push(task),
@@ -35,7 +35,9 @@ function select(query: Query, dialect: Dialect, resolve: Resolve, isPersistent: 
       counts.set(kind, (counts.get(kind) ?? 0) + 1);
       return `${kind}-${counts.get(kind)}`;
     },
-  });
+  };
+  // No OR REPLACE can make a push query need more columns.
+  const selection = planSelect(query, planner, new Map(), !isPersistent);
   refuseClockOnTables(selection.input.step, query);
   for (const task of tasks) task();
   return selection;

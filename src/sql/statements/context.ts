@@ -1,11 +1,12 @@
 /** What a statement runs against. A worker gives it the cluster, and `flotilla sql test` gives it topics in memory. */
 import type { RecordHeader } from '../../client/index.ts';
-import type { Catalog, CatalogEdit, Owner } from '../catalog/catalog.ts';
+import type { Catalog, CatalogEdit, Owner, PersistentQuery } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import type { Dialect } from '../expressions/checked.ts';
 import type { Registry } from '../formats/layout.ts';
 import type { Functions, Host } from '../functions/definition.ts';
 import { dialectOfPlan, type Plan } from '../plan/steps.ts';
+import type { PartitionRecords } from '../pull/data.ts';
 import type { EncodedRecord } from '../topology/encoder.ts';
 import { namedDialect, type Settings } from './settings.ts';
 
@@ -59,6 +60,8 @@ export interface Topics {
   cleanupPolicyOf?(topic: string): Promise<string>;
   /** Returns some committed records of a topic. */
   sample(topic: string): Promise<readonly SampledRecord[]>;
+  /** Yields the first committed records of each partition from which earlier ones were deleted. Undefined in a test case. */
+  oldestRecords?(topic: string): AsyncIterable<PartitionRecords>;
   /** Yields the committed records of a topic in batches, oldest first. */
   scan(topic: string): AsyncIterable<readonly { readonly value: Uint8Array | null }[]>;
 }
@@ -85,6 +88,8 @@ export interface StatementContext {
   readonly authorizer?: Authorizer;
   /** Finds a stream that needs no declaration. The only one is the processing log. */
   readonly builtInStream?: (name: string) => Promise<Source | undefined>;
+  /** Says whether a query is failing, or has skipped or lost records. Undefined in a test case. */
+  readonly conditionOf?: (query: PersistentQuery) => 'failing' | 'incomplete' | 'sound';
   readonly catalog: Catalog;
   readonly topics: Topics;
   readonly functions: Functions;

@@ -80,7 +80,10 @@ export function checkReplacement(old: Source, next: Source, { catalog }: Stateme
 }
 
 /** A persistent query before it is added to the catalog. Without an `id`, it gets `prefix` followed by a number. */
-type QueryDraft = Pick<PersistentQuery, 'statement' | 'target' | 'sources' | 'plan' | 'build' | 'repair' | 'topicStart' | 'inputIds'> & {
+type QueryDraft = Pick<
+  PersistentQuery,
+  'statement' | 'target' | 'sources' | 'plan' | 'build' | 'repair' | 'topicStart' | 'inputIds' | 'inputStarts'
+> & {
   readonly prefix: string;
   readonly id?: string | undefined;
 };

@@ -17,7 +17,7 @@ const OF_CREATE = [
 export const PROPERTIES = {
   create: [...OF_CREATE, 'WINDOW_TYPE', 'WINDOW_SIZE', 'WINDOW_TIME_ZONE', 'SOURCE_CONNECTOR'],
   createAs: [...OF_CREATE, 'TTL', 'DEAD_LETTER_TOPIC'],
-  createView: ['KAFKA_TOPIC', 'PARTITIONS', 'REPLICAS', 'VALUE_FORMAT'],
+  createView: ['KAFKA_TOPIC', 'PARTITIONS', 'REPLICAS', 'VALUE_FORMAT', 'FORCE'],
   insertSelect: ['QUERY_ID', 'DEAD_LETTER_TOPIC'],
   assertTopic: ['PARTITIONS', 'REPLICAS'],
 } as const;

@@ -6,6 +6,7 @@ import type { Functions, Host } from '../functions/definition.ts';
 import type { FieldNotes } from '../guess/notes.ts';
 import type { Row } from '../types.ts';
 import type { Key } from './keys.ts';
+import type { SchemaListener } from './records.ts';
 
 export interface BuildOptions {
   readonly application: string;
@@ -20,6 +21,7 @@ export interface BuildOptions {
   readonly onFailure?: Policies['onFailure'];
   /** Collects the ways in which records differ from the schemas that the planner inferred from sample records. */
   readonly notes?: FieldNotes | undefined;
+  readonly schemas?: SchemaListener | undefined;
   /**
    * Called with each result of a plan that has no sink topic, such as a push query's. A null row is a tombstone. `old` is the row that
    * it replaces, if the result is a table and the plan reads a captured one.

@@ -35,6 +35,25 @@ export interface DecodedRecord {
  */
 interface MisfitSlot {
   first: string | undefined;
+  /** A column that the schema of a captured table's event lacks. */
+  missingColumn: string | undefined;
+}
+
+/** Is told when the records of an undeclared topic may no longer fit the plan that reads them. */
+export interface SchemaListener {
+  /** Called at the first record of a topic that was empty, and for each schema of a captured table. */
+  onNewSchema(): void;
+  /** Called when a record has a field that the query names, and that no record had when it was planned. */
+  readonly onNewField: () => void;
+  /** Called for a change event that lacks a column. It throws if the column was dropped, and returns if it was added after the event. */
+  onMissingColumn(topic: string, partition: number, offset: number, column: string): void;
+}
+
+export interface DecoderOptions {
+  /** See `Plan.rules`. */
+  readonly hasFirstRules?: boolean;
+  readonly listener?: FieldListener | undefined;
+  readonly schemas?: SchemaListener | undefined;
 }
 
 /** A row error that says that the record's time is missing, unreadable or negative. */
@@ -75,6 +94,7 @@ export class RowDecoder {
   readonly load: Loader | undefined;
   readonly #valueReader: Reader;
   readonly #misfits: MisfitSlot;
+  readonly #schemas: SchemaListener | undefined;
   readonly #first: number;
   readonly #keyCount: number;
   readonly #nullKey: Uint8Array | undefined;
@@ -87,27 +107,30 @@ export class RowDecoder {
   readonly #headers: readonly (readonly [index: number, name: string | undefined])[];
   readonly #time: { readonly index: number; readonly read: (value: Value) => number } | undefined;
 
-  /**
-   * Opens a decoder. `needed` has the indexes of the columns that will be read, and defaults to all. See `Plan.rules` for `hasFirstRules`.
-   */
+  /** Opens a decoder. `needed` has the indexes of the columns that will be read, and defaults to all. */
   static async open(
     source: Source,
     needed: readonly number[] | undefined,
     registry: Registry,
     signal: AbortSignal,
-    { hasFirstRules = false, listener }: { hasFirstRules?: boolean; listener?: FieldListener | undefined } = {},
+    { hasFirstRules = false, listener, schemas }: DecoderOptions = {},
   ): Promise<RowDecoder> {
     const places = columnIndexesOf(source, 'value');
     const wanted = new Set([...(needed ?? places), timeIndexOf(source)]);
     const columns = new Set([...places.keys()].filter((at) => wanted.has(places[at] as number)));
     const { guess, capture } = source;
-    const misfits: MisfitSlot = { first: undefined };
+    const misfits: MisfitSlot = { first: undefined, missingColumn: undefined };
     const misfit = (reason: string) => {
       misfits.first ??= reason;
     };
     if (capture !== undefined && guess !== undefined) {
-      const value = changeValueReader(layoutOf(source, 'value'), capture, registry, columns, { guess, listener, misfit });
-      return new RowDecoder(source, changeKeyReader(layoutOf(source, 'key'), registry), value, needed, misfits);
+      const onNewSchema = () => schemas?.onNewSchema();
+      const onMissingColumn = (column: string) => {
+        misfits.missingColumn = column;
+      };
+      const guessing = { guess, listener, misfit, onNewSchema, onMissingColumn };
+      const value = changeValueReader(layoutOf(source, 'value'), capture, registry, columns, guessing);
+      return new RowDecoder(source, changeKeyReader(layoutOf(source, 'key'), registry, onNewSchema), value, needed, misfits, schemas);
     }
     const readerOf = (part: 'key' | 'value', used: ReadonlySet<number> | undefined) => {
       const layout = layoutOf(source, part);
@@ -122,12 +145,20 @@ export class RowDecoder {
     return new RowDecoder(source, key, hasFirstRules ? value : withNullBytes(value, layoutOf(source, 'value')), needed, misfits);
   }
 
-  private constructor(source: Source, key: Reader, value: Reader, needed: readonly number[] | undefined, misfits: MisfitSlot) {
+  private constructor(
+    source: Source,
+    key: Reader,
+    value: Reader,
+    needed: readonly number[] | undefined,
+    misfits: MisfitSlot,
+    schemas?: SchemaListener,
+  ) {
     const places = columnIndexesOf(source, 'value');
     this.source = source;
     this.keyReader = key;
     this.#valueReader = value;
     this.#misfits = misfits;
+    this.#schemas = schemas;
     this.#first = firstColumnOf(source);
     this.#keyCount = columnsIn(source, 'key').length;
     this.#nullKey = nullKeyIn(source);
@@ -143,6 +174,7 @@ export class RowDecoder {
   decode(record: SourceRecord, partition: number): DecodedRecord {
     const row = this.#empty.slice();
     this.#misfits.first = undefined;
+    this.#misfits.missingColumn = undefined;
     let key: Key;
     try {
       key = record.key === null || this.#keyCount === 0 ? null : this.#readKey(record.key, row);
@@ -154,6 +186,8 @@ export class RowDecoder {
     const isOutdated = generation !== undefined && isSuperseded(record.headers, generation);
     const hasRow = record.value !== null && !isOutdated && this.#readValue(record.value, row);
     if (key === null && record.value !== null && this.source.capture !== undefined) throw markAsKeyError(new RowError(EVENT_WITHOUT_KEY));
+    const { missingColumn } = this.#misfits;
+    if (missingColumn !== undefined) this.#schemas?.onMissingColumn(this.source.topic, partition, record.offset, missingColumn);
     for (const [index, name] of this.#headers) row[index] = headerValueOf(record.headers, name);
     const time = this.#time;
     const timestamp = time !== undefined && (hasRow || row[time.index] !== null) ? time.read(row[time.index] as Value) : record.timestamp;

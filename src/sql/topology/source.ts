@@ -19,13 +19,18 @@ import { RowDecoder } from './records.ts';
 import { addStreamNode } from './stateless.ts';
 import { escalateTimeError } from './time-errors.ts';
 
-export async function buildSource(building: BuildContext, step: SourceStep, { registry, signal, notes }: BuildOptions): Promise<BuiltStep> {
+export async function buildSource(
+  building: BuildContext,
+  step: SourceStep,
+  { registry, signal, notes, schemas }: BuildOptions,
+): Promise<BuiltStep> {
   const { graph, plan, failures } = building;
   const { source, name, isPlaced, loaded } = step;
   const isTable = source.kind === 'TABLE';
   const decoder = await RowDecoder.open(source, step.needed, registry, signal, {
     hasFirstRules: plan.rules === undefined,
     listener: notes?.listenerOf(source),
+    schemas,
   });
   // Remembers the error of each item that has a value which does not fit its column's inferred type. The error is reported only when the
   // item is passed on, because a record may also be decoded earlier, just for its time.

@@ -10,7 +10,7 @@ import { payloadStyle } from '../connect/schema.ts';
 import { guessedObjectScanner } from '../json-guessed.ts';
 import { GIVE_UP, type JsonInput, LETTER_N } from '../json-input.ts';
 import { ObjectScanner, type Scan, scannerOf } from '../json-scanner.ts';
-import type { GuessContext } from '../layout.ts';
+import { type GuessContext, mayUse } from '../layout.ts';
 import { isPlaceholder } from './placeholder.ts';
 
 /** Reads the JSON object at the input into `row`, starting at `at`. */
@@ -45,17 +45,18 @@ export class CapturedColumns {
       const type = storedTypeIn(stored, column);
       return type === undefined ? [] : { ...column, convert: this.#conversion(type, column) };
     });
-    return (after, row, at) => {
+    return this.#withSchemaNotes(stored, (after: Struct, row, at) => {
       for (const { index, spelling, convert } of fields) row[at + index] = convert(after[spelling] as Value);
-    };
+    });
   }
 
   /** Returns the reader for JSON rows that have this schema. */
   typedScanner(stored: StructType): RowScanner {
-    return this.#rowScanner((column) => {
+    const scan = this.#rowScanner((column) => {
       const type = storedTypeIn(stored, column);
       return type && this.#valueScanner(type, column);
     });
+    return this.#withSchemaNotes(stored, scan);
   }
 
   /** Returns the reader for JSON rows without a schema, if the columns came from one. Only values that need no schema can be read. */
@@ -77,6 +78,18 @@ export class CapturedColumns {
       object.scan(input, row, at);
       for (const column of this.#needed)
         if (isPlaceholder(row[at + column.index] as Value)) row[at + column.index] = this.#unavailable(column);
+    };
+  }
+
+  /** Reports a new schema, and makes its reader report each row if the schema lacks a column. */
+  #withSchemaNotes<Input>(stored: StructType, read: (input: Input, row: Value[], at: number) => void): typeof read {
+    const { guess, onNewSchema, onMissingColumn } = this.#guessing;
+    onNewSchema?.();
+    const missing = this.#needed.find((column) => mayUse(guess, column.spelling) && storedTypeIn(stored, column) === undefined);
+    if (missing === undefined) return read;
+    return (input, row, at) => {
+      onMissingColumn?.(missing.spelling);
+      read(input, row, at);
     };
   }
 

@@ -19,10 +19,14 @@ import type { Layout, Reader, Registry } from '../layout.ts';
 import { guardedReader } from '../row-errors.ts';
 import { lenientText } from '../scalars.ts';
 
-/** Opens the reader that fills the hidden key column of a captured table. */
-export function changeKeyReader(layout: Layout, registry: Registry): Reader {
-  if (traitsOf(layout.format.name).usesRegistry) return schemaIdReader(layout, registry, (codec) => identityReader(codec.read));
-  return { load: undefined, read: guardedReader(identityReader(plainKeyParser())) };
+/** Opens the reader that fills the hidden key column of a captured table. It calls `onNewSchema` once for each schema. */
+export function changeKeyReader(layout: Layout, registry: Registry, onNewSchema: () => void): Reader {
+  if (!traitsOf(layout.format.name).usesRegistry)
+    return { load: undefined, read: guardedReader(identityReader(plainKeyParser(onNewSchema))) };
+  return schemaIdReader(layout, registry, (codec) => {
+    onNewSchema();
+    return identityReader(codec.read);
+  });
 }
 
 function identityReader(parse: (bytes: Uint8Array) => Value | JsonNode): Reader['read'] {
@@ -36,8 +40,11 @@ function identityReader(parse: (bytes: Uint8Array) => Value | JsonNode): Reader[
 }
 
 /** Returns the parser for keys without a schema id. It decides for each key whether it is JSON, so that no sample can mislead it. */
-function plainKeyParser(): (bytes: Uint8Array) => Value | JsonNode {
-  const envelopes = new EnvelopeOpener((stored) => stored && jsonReaderOf(stored, payloadStyle));
+function plainKeyParser(onNewSchema: () => void): (bytes: Uint8Array) => Value | JsonNode {
+  const envelopes = new EnvelopeOpener((stored) => {
+    onNewSchema();
+    return stored && jsonReaderOf(stored, payloadStyle);
+  });
   return (bytes) => {
     if (bytes[0] !== OPEN_OBJECT) return parseOpaqueKey(bytes);
     const envelope = envelopes.open(bytes);

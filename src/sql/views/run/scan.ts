@@ -22,7 +22,12 @@ interface ScannedRecord extends DecodedRecord {
 export async function addScan(view: ViewGraph, step: ScanStep, options: BuildOptions): Promise<Node> {
   const { source, table } = step;
   const { decode, load } = await openDecoder(step, options);
+  let awaitsFirstRecord = source.guess?.wasEmpty === true;
   const read: NodeSource['read'] = (record, _, taskPartition) => {
+    if (awaitsFirstRecord && record.value !== null) {
+      awaitsFirstRecord = false;
+      options.schemas?.onNewSchema();
+    }
     const { partition = taskPartition, offset } = record;
     const { key, row, timestamp, misfit } = decode(record, partition);
     // The stream engine counts a table's record without a key as a loss.
@@ -61,9 +66,12 @@ function compileTableRecord(source: Source, codec: RowCodec, { runtime }: ViewGr
  * Opens the decoder of a scan. For another view, it knows only the columns that are read, because CREATE OR REPLACE may give the others
  * new types.
  */
-async function openDecoder({ source, needed, width }: ScanStep, { registry, signal, notes }: BuildOptions) {
+async function openDecoder({ source, needed, width }: ScanStep, { registry, signal, notes, schemas }: BuildOptions) {
   if (!source.isView) {
-    const decoder = await RowDecoder.open(source, needed, registry, signal, { listener: notes?.listenerOf(source) });
+    const decoder = await RowDecoder.open(source, needed, registry, signal, {
+      listener: notes?.listenerOf(source, schemas?.onNewField),
+      schemas,
+    });
     return { decode: decoder.decode.bind(decoder), load: decoder.load };
   }
   const firstValue = firstColumnOf(source) + columnsIn(source, 'key').length;
