@@ -951,12 +951,17 @@ const SQL_EVENTS: LogEvents = {
 /** The events of streams applications. */
 const STREAMS_EVENTS: LogEvents = {
   /**
+   * The inputs' `max.compaction.lag.ms` could not be [passed on](../operations/compaction.md#erase-a-persons-data) to the changelogs. Grant
+   * `describe-configs` on the inputs, and `alter-configs` on the changelogs.
+   */
+  'streams.erasure-delayed': ['warn'],
+  /**
    * The application cannot use `topic`, so health has no causes, and a restart loses the counts. Grant `create`, `read` and `write` on it.
    */
   'streams.incidents-unwritten': ['warn'],
   /**
-   * The offsets `from` to `to` of an input were deleted before the task read them, so the results lack their records. Keep the topic
-   * longer.
+   * The offsets `from` to `to` of an input were deleted before the task read them, and `onError` lets it continue without them. Keep the
+   * topic longer.
    */
   'streams.input-lost': ['warn'],
   /** The instance has stopped, and its `ended` rejects with `error`. */
@@ -973,11 +978,6 @@ const STREAMS_EVENTS: LogEvents = {
    * from an older release and an unknown partitioner, joins may miss instead, until a reset.
    */
   'streams.key-misplaced': ['warn'],
-  /**
-   * The state is from a release that compared JSON keys by their bytes, and keys come in both of these `spellings`. They meet only after a
-   * reset.
-   */
-  'streams.key-spellings': ['warn'],
   /**
    * The application may not read the settings of these `topics`. A record that one of them refuses may stop the instance in spite of
    * `onError`. Grant `describe-configs`.
@@ -997,8 +997,6 @@ const STREAMS_EVENTS: LogEvents = {
   'streams.task-interrupted': ['warn'],
   /** A task runs, after `durationMs` (also named `ms`) in which it read `restored` offsets of its changelogs. */
   'streams.task-started': ['info'],
-  /** An application from before `maxTimeAhead` took a record that is over an hour ahead of the clock. Set that option. */
-  'streams.time-ahead': ['warn'],
   /** The topology was edited. The steps in `added` start empty, and the topics of those in `removed` can be deleted. */
   'streams.topology-changed': ['warn'],
   /** Processed records of a repartition topic could not be deleted. Check the right `delete` on it. */

@@ -66,6 +66,11 @@ export interface Manifest {
    * does not delay its other inputs to wait for it.
    */
   readonly feedback?: readonly string[] | undefined;
+  /**
+   * For each table that a stream looks up, the end offsets that its topic had when the application began to read it. The records before
+   * them are read before the stream, so that a backlog joins a table that was loaded after it.
+   */
+  readonly loaded?: Readonly<Record<string, readonly number[]>> | undefined;
   readonly steps: readonly ManifestStep[];
 }
 

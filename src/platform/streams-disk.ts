@@ -13,6 +13,9 @@ type ErrorOf = (directory: string, cause: unknown) => Error;
 /** How many instances can share a directory. */
 const MAX_INSTANCES = 256;
 const NEEDS_LEVEL = 'Streams and persistent queries keep their state in LevelDB. Only streams with `directory: false` do not.';
+/** Two unused keys, between which all others lie. */
+const FIRST_KEY = '\0';
+const LAST_KEY = '\uffff';
 const KEY_AS_BYTES = { keyEncoding: 'buffer', valueEncoding: 'utf8' } as const;
 
 /**
@@ -88,6 +91,18 @@ class StreamsDisk {
 
   clear({ from, to }: Range): Promise<void> {
     return this.#guard(() => this.#level.clear({ gte: from, lt: to }));
+  }
+
+  /**
+   * LevelDB rewrites a file only when a newer one overlaps it, so two deletes span all keys. It takes two rounds, because the first may
+   * only move the write buffer, with its replaced values, into a file of the lowest level.
+   */
+  async purge(): Promise<void> {
+    const level = this.#level as Database & { compactRange(from: string, to: string): Promise<void> };
+    for (let round = 0; round < 2; round++) {
+      await this.write([FIRST_KEY, LAST_KEY].map((key) => [key, null]));
+      await this.#guard(() => level.compactRange(FIRST_KEY, LAST_KEY));
+    }
   }
 
   close(): Promise<void> {

@@ -21,6 +21,7 @@ import { PartitionTime } from './task/partition-time.ts';
 import { Router } from './task/router.ts';
 import { Task, type TaskCounts } from './task/task.ts';
 import { DEFAULT_MAX_TIME_AHEAD_MS, TimeBound } from './task/time-bound.ts';
+import { loadableTopicsOf } from './topology/lookups.ts';
 import { buildManifest } from './topology/manifest.ts';
 import type { Output, SourceRecord } from './topology/node.ts';
 import { type Plan, type PlanOptions, placedKeyOf, planOf, type TaskId, tasksOf } from './topology/plan.ts';
@@ -95,6 +96,7 @@ export class MemoryRun {
   #stages: { readonly topics: readonly string[]; readonly shared: readonly RunningInput[] }[] = [];
   readonly #returning: WrittenRecord[] = [];
   #isReturning = false;
+  #hasBegun = false;
   /** The asynchronous context of the run's caller. It is set while the user's code runs. */
   #inDriverContext: InContext | undefined;
   #woken: (() => void) | undefined;
@@ -104,7 +106,7 @@ export class MemoryRun {
     this.nowMs = options.nowMs;
     this.#definition = definition;
     this.#options = options;
-    this.timeBound = new TimeBound({ wallMs: () => this.nowMs }, options.hasClock ? maxTimeAheadMs : Number.POSITIVE_INFINITY, true);
+    this.timeBound = new TimeBound({ wallMs: () => this.nowMs }, options.hasClock ? maxTimeAheadMs : Number.POSITIVE_INFINITY);
     this.plan = this.#planWith({});
     this.restart();
   }
@@ -144,8 +146,18 @@ export class MemoryRun {
 
   /** Processes the record and everything that it causes. A topic with one partition here accepts the records of any partition. */
   process(record: WrittenRecord, watermark = this.plan.timing.usesWatermarks ? this.#watermarkOf(record) : -1): void {
+    this.#hasBegun = true;
     if (this.plan.timing.usesWatermarks) this.#prepare(record, watermark);
     this.#runAll([record]);
+  }
+
+  /** Before the first record is processed, makes the records that the tables have so far go first, as a deploy does. */
+  loadTables(): void {
+    const topics = loadableTopicsOf(this.#definition.topology);
+    if (this.#hasBegun || topics.length === 0) return;
+    const endsOf = (topic: string) => Array.from({ length: this.partitionsOf(topic) }, (_, at) => this.#offsets.get(`${topic}/${at}`) ?? 0);
+    this.plan = this.#planWith({ loaded: Object.fromEntries(topics.map((topic) => [topic, endsOf(topic)])) });
+    this.restart();
   }
 
   /** Processes records that were all in their topics before the first was read. */
@@ -159,6 +171,7 @@ export class MemoryRun {
   }
 
   advanceClock(ms: number): void {
+    this.idle(this.nowMs);
     this.nowMs += ms;
     for (const timer of [...this.#timers]) if (timer.atMs <= this.nowMs && this.#timers.delete(timer)) timer.run();
     for (const { task, idleClock } of this.#running) {
@@ -166,6 +179,19 @@ export class MemoryRun {
       idleClock.tick(this.nowMs, true);
     }
     this.#runAll([]);
+    this.idle(this.nowMs);
+  }
+
+  /** True while a step holds records that {@link idle} could release. */
+  get waitsForClock(): boolean {
+    return this.#running.some(({ task }) => task.waitsForClock);
+  }
+
+  /** Declares that no record was left to process at this time of a monotonic clock. */
+  idle(nowMs: number): void {
+    if (!this.waitsForClock) return;
+    for (const { task } of this.#running) task.idle(nowMs, this.#definition.quietAfterMs);
+    this.#runDue();
   }
 
   advanceStreamTime(time: number): void {
@@ -242,9 +268,9 @@ export class MemoryRun {
   };
 
   #planWith(options: Partial<PlanOptions>): Plan {
-    const { topology, delays } = this.#definition;
+    const { topology, delays, keepsKafkaTime } = this.#definition;
     const countOf = (topic: string) => (topology.repartitions.has(topic) ? undefined : this.#options.partitionsOf(topic));
-    return planOf(topology, { countOf, delays, isMerged: this.#options.isMerged, ...options });
+    return planOf(topology, { countOf, delays, keepsKafkaTime, isMerged: this.#options.isMerged, ...options });
   }
 
   #inletOf({ topic, partition }: WrittenRecord): RunningInput | undefined {
@@ -268,8 +294,7 @@ export class MemoryRun {
     const inlet = this.#inletOf(record);
     if (inlet === undefined) return -1;
     const name = `${record.topic}/${record.partition}`;
-    const time =
-      this.#partitionTimes.get(name) ?? new PartitionTime(inlet.input.decoders, record.partition, false, this.timeBound, this.#inContext);
+    const time = this.#partitionTimes.get(name) ?? new PartitionTime(inlet.input, record.partition, false, this.timeBound, this.#inContext);
     this.#partitionTimes.set(name, time);
     return time.watermarkOf(record);
   }

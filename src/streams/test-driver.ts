@@ -118,7 +118,9 @@ export class TestDriver<Tables> {
     } finally {
       this.#backlog = outer;
     }
-    if (outer === undefined) this.#run.processBacklog(records);
+    if (outer !== undefined) return;
+    this.#run.loadTables();
+    this.#run.processBacklog(records);
   }
 
   /** Returns the records that the topology has written to a topic since the last call. A missing key or value is null. */
@@ -130,7 +132,7 @@ export class TestDriver<Tables> {
     });
   }
 
-  /** Moves the clock. Wall-clock timers fire, async calls time out, and with `idleAfter` stream time follows. */
+  /** Moves the clock. Wall-clock timers fire, async calls time out, unmatched records come, and with `idleAfter` stream time follows. */
   advanceClock(duration: Duration): void {
     this.#run.advanceClock(millisecondsOf(duration, 'The duration'));
   }

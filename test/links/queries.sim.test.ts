@@ -375,7 +375,7 @@ test("idle queries that follow the clock, or that fail, do not stop a promotion 
   await east.run(`${SCRIPT}
     CREATE TABLE recent WITH (TTL='7 DAYS') AS SELECT item, COUNT(*) AS n FROM orders GROUP BY item;
     CREATE TABLE sizes WITH (TTL='7 DAYS') AS SELECT n, COUNT(*) AS items FROM counts GROUP BY n;
-    CREATE TABLE hourly AS SELECT item, COUNT(*) AS n FROM orders WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY item EMIT FINAL;
+    CREATE TABLE hourly AS SELECT item, COUNT(*) AS n FROM orders WINDOW TUMBLING (SIZE 1 HOUR, GRACE PERIOD 1 MINUTE) GROUP BY item EMIT FINAL;
     CREATE STREAM broken AS SELECT * FROM orders;`);
   await east.world.settle(east.world.client.admin.deleteTopic('BROKEN'));
   await east.order(10);

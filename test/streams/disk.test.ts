@@ -1,5 +1,5 @@
 /** LevelDB gives the same answers as the memory that the test driver and the simulator use. */
-import { writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { openStreamsDisk } from '../../src/platform/streams-disk.ts';
@@ -30,6 +30,31 @@ test('keys with any bytes are found, sorted and cleared', async () => {
   const all = { from: '', to: AFTER_ALL };
   expect(await level.range(all, Number.POSITIVE_INFINITY)).toEqual(await memory.range(all, Number.POSITIVE_INFINITY));
   await level.close();
+});
+
+test('a purge removes deleted and replaced values from the files', async () => {
+  using directory = new TemporaryDirectory();
+  const disk = await open(directory.path);
+  // LevelDB compresses its files, so the secrets have no repeats.
+  const deleted = 'q8#Zk!w2Xr';
+  const replaced = 'Vb7$mT0&yL';
+  const kept = 'h5%Nc9@Ju3';
+  const found = () => {
+    const files = readdirSync(directory.join('0')).map((name) => readFileSync(directory.join('0', name), 'latin1'));
+    return [deleted, replaced, kept].filter((value) => files.some((text) => text.includes(value)));
+  };
+  await disk.write([
+    ['da', deleted],
+    ['db', replaced],
+  ]);
+  await disk.write([['da', null]]);
+  expect(found()).toEqual([deleted, replaced]);
+  await disk.purge();
+  expect(found()).toEqual([replaced]);
+  await disk.write([['db', kept]]);
+  await disk.purge();
+  expect(found()).toEqual([kept]);
+  await disk.close();
 });
 
 test('instances that share a directory each get a folder, and find it again', async () => {

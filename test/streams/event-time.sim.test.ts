@@ -195,6 +195,8 @@ test('a replay gives the live results of steps that depend on the order, also wi
     });
   const { instances, producer, send } = await begin(define('live'));
   const random = new SeededRandom(1);
+  // Each key has a row from the start, because a record that is older than its row finds that row only in a replay.
+  for (const key of ['k0', 'k1', 'k2']) await producer.send(rows, { key, value: 0 });
   await instances.start(1);
   for (let now = 1_000; now < 1_700 + further(1_300); now += 31) {
     await producer.send(rows, { key: `k${random.below(3)}`, value: now });
@@ -213,7 +215,7 @@ test('a replay gives the live results of steps that depend on the order, also wi
   expect(resultsOf('replay')).toEqual(resultsOf('live'));
 });
 
-test('input that was deleted before it was read is counted and logged', async () => {
+test('input that was deleted before it was read stops the application, or is counted if it skips', async () => {
   const { instances, client, send } = await begin(counting());
   await send(1, 1_000);
   await instances.start(1);
@@ -221,7 +223,9 @@ test('input that was deleted before it was read is counted and logged', async ()
   await instances.stop(1);
   await send(1, 1_001, 1_002, 1_003, 2_000);
   await client.admin.deleteRecords([{ topic: 'events', partition: 1, before: 3 }]);
-  const instance = await instances.start(1);
+  const { ended } = await instances.start(2);
+  await expect(cluster.clock.waitedFor(ended)).rejects.toThrow(/offsets 1 to 2 of events-1 .* group reset app --topic events\/1 --to 3/);
+  const instance = await instances.start(1, counting({ onError: 'skip' }));
   expect(await countsAfter('4s')).toEqual({ 1000: 2 });
   expect(instance.tasks.filter(({ lost }) => lost !== 0)).toMatchObject([{ task: 'events/1', lost: 2 }]);
   expect(instances.logged('streams.input-lost')).toMatchObject([{ fields: { topic: 'events', partition: 1, from: 1, to: 3 } }]);

@@ -97,9 +97,11 @@ test('the shipment service writes to the address that a customer had at the time
       const parcel = random.below(40);
       return { key: `parcel-${parcel}`, value: { customerId: `customer-${parcel % 20}`, status: `at stop ${at}` } };
     });
-    const notifications = shipments.flatMap(({ key, value, timestamp }) => {
-      const customer = customers.findLast((row) => row.key === value.customerId && row.timestamp <= timestamp);
-      return customer ? { key: customer.key, value: { email: customer.value.email, text: `${key} is ${value.status}` } } : [];
+    const notifications = shipments.map(({ key, value, timestamp }) => {
+      const versions = customers.filter((row) => row.key === value.customerId);
+      // A shipment that is older than every address gets the current one.
+      const customer = versions.findLast((row) => row.timestamp <= timestamp) ?? versions.at(-1)!;
+      return { key: customer.key, value: { email: customer.value.email, text: `${key} is ${value.status}` } };
     });
     const newest = [...new Map(shipments.map((shipment) => [shipment.key, shipment])).values()];
     const hourly = totalsOf(shipments, ({ key, timestamp }) => `${key} ${windowStart(timestamp, HOUR)}`);

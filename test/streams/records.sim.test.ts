@@ -136,7 +136,7 @@ test('a copy brings the spellings of a key together, and takes the largest recor
   expect(await cluster.clock.waitedFor(Promise.all(IDS.map((a) => stores.counts.get({ a, b: 0 }))))).toEqual(IDS.map(() => 2));
 });
 
-test('state that began in format 1 stays under its spellings, and a second spelling is logged', async () => {
+test('state that began in format 1 stays under its spellings, and a second spelling stops it', async () => {
   const { instances, client, producer, send } = await begin(counting());
   await instances.start(1);
   await send('{}', 'x');
@@ -148,8 +148,11 @@ test('state that began in format 1 stays under its spellings, and a second spell
     value: JSON.stringify({ ...JSON.parse(stored!.manifest), firstFormat: 1 }),
   });
   await producer.send(streamsNames.changelog('app', 'counts'), { key: 't{"b":0,"a":1}', value: '0:41' });
-  await instances.start(2, counting());
-  for (const key of ['{"b":0,"a":1}', '{"a":1,"b":0}']) await send(key, 'x');
-  expect(await valuesOf('out', 3)).toEqual(['1', '42', '1']);
-  expect(instances.logged('streams.key-spellings')).toMatchObject([{ fields: { spellings: ['{"b":0,"a":0}', '{"a":0,"b":0}'] } }]);
+  const { ended } = await instances.start(2, counting());
+  await send('{"b":0,"a":1}', 'x');
+  expect(await valuesOf('out', 2)).toEqual(['1', '42']);
+  await send('{"a":1,"b":0}', 'x');
+  const refusal = 'written both as {"b":0,"a":0} and as {"a":0,"b":0}';
+  await expect(cluster.clock.waitedFor(ended)).rejects.toThrow(refusal);
+  await expect(instances.start(3, counting())).rejects.toThrow(refusal);
 });

@@ -185,6 +185,17 @@ describe('trees', () => {
     expect([...harness.committed.keys()]).toEqual(['#page']);
   });
 
+  test('keep no trace of a deleted key', () => {
+    const harness = new Harness(1e9);
+    const trees = new Trees(harness.store, 's');
+    const keys = Array.from({ length: 300 }, (_, at) => `${timeText(at)}${at % 2 === 0 ? 'erased' : 'kept'}`.padEnd(300, '.'));
+    for (const key of keys) trees.set('t', key, '');
+    for (const key of keys) if (key.includes('erased')) trees.delete('t', key);
+    harness.commit();
+    expect([...harness.committed.values()].filter((page) => page.includes('erased'))).toEqual([]);
+    expect(trees.range('t', { from: '', to: AFTER_ALL })).toHaveLength(150);
+  });
+
   test('never put two large values in one page, and change few pages for one entry', () => {
     const harness = new Harness(1e9);
     const trees = new Trees(harness.store, 's');

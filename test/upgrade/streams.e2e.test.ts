@@ -19,13 +19,13 @@ const base = checkOut(FORMAT_1, directory.join('base'));
 const current = { ...sdk, ...streams };
 const old: typeof current = { ...(await import(`${base}/src/client/index.ts`)), ...(await import(`${base}/src/streams/index.ts`)) };
 
-function define({ defineStreams, defineTopic, json, string, tumbling }: typeof current, options?: streams.StreamsOptions) {
+function define({ defineStreams, defineTopic, json, string, tumbling }: typeof current) {
   const build = (from: streams.Sources) => {
     const events = from.stream(defineTopic('events', { key: string(), value: json<number>() }), { time: (value) => value });
     const windows = events.groupBy((_, key) => key.length).window(tumbling('1s', { grace: 0 }));
     return { counts: events.groupByKey().count('counts'), windows: windows.count('windows', { retention: '1d' }) };
   };
-  return defineStreams('app', build, options);
+  return defineStreams('app', build);
 }
 
 async function begin(cluster: TestCluster) {
@@ -77,7 +77,7 @@ test('a rolling upgrade keeps the state, and a rollback works until the last old
   });
 });
 
-test('state of an unknown partitioner stays where it is, and a time in the future is a warning until a bound is set', async () => {
+test('state of an unknown partitioner stays where it is, and a time in the future is a bad record', async () => {
   await simulate(OPTIONS, async (cluster) => {
     const { client, instances, sendAll, expectRounds } = await begin(cluster);
     using _ = instances;
@@ -87,17 +87,26 @@ test('state of an unknown partitioner stays where it is, and a time in the futur
     await instances.start(1, define(old), old.Client);
     await sleep(2_000);
     await instances.stop(1);
-    await instances.start(1);
-    await sendAll(future, byNumber);
+    const { ended } = await instances.start(1);
     await sendAll(1, byNumber);
-    await expectRounds(1, 3);
-    expect(instances.logged('streams.time-ahead')).not.toEqual([]);
-    await instances.stop(1);
-    const { ended } = await instances.start(1, define(current, { maxTimeAhead: '1h' }));
+    await expectRounds(1, 2);
     await sendAll(future, byNumber);
     await expect(ended).rejects.toThrow(/ahead of the clock/);
     await client.admin.createPartitions('events', 4);
     await expect(instances.start(2)).rejects.toThrow(/where an unknown partitioner put it/);
+  });
+});
+
+test('state whose time a record has moved far ahead stops the application', async () => {
+  await simulate(OPTIONS, async (cluster) => {
+    const { instances, sendAll } = await begin(cluster);
+    using _ = instances;
+    await sendAll(Date.now() + 86_400_000, () => undefined);
+    await instances.start(1, define(old), old.Client);
+    await sleep(2_000);
+    await instances.stop(1);
+    const { ended } = await instances.start(1);
+    await expect(ended).rejects.toThrow(/moved the time of the step 'windows'.*flotilla streams reset/);
   });
 });
 

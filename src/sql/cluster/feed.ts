@@ -3,7 +3,7 @@
 import { resolveRanges } from '../../admin/scans.ts';
 import { onAbort, throwIfAborted } from '../../base/abort.ts';
 import type { Clock } from '../../base/environment.ts';
-import type { WrittenRecord } from '../../streams/memory-run.ts';
+import type { MemoryRun, WrittenRecord } from '../../streams/memory-run.ts';
 import { EndOffsets } from '../../streams/merge/end-offsets.ts';
 import { DEFAULT_QUIET_AFTER_MS, Merge } from '../../streams/merge/merge.ts';
 import { PartitionInput, type PartitionInputOptions } from '../../streams/merge/partition-input.ts';
@@ -112,10 +112,13 @@ export class Feed {
     });
   }
 
-  /** Waits for records, and passes them on for a few milliseconds. Rejects when the slot closes, and with the errors of a consumer. */
-  async next(take: RecordConsumer): Promise<void> {
+  /**
+   * Waits for records, and passes them on for a few milliseconds. While `run` waits for the clock, it also resolves after each wait without
+   * records. Rejects when the slot closes, and with the errors of a consumer.
+   */
+  async next(take: RecordConsumer, run?: Pick<MemoryRun, 'waitsForClock' | 'idle'>): Promise<void> {
     const { environment } = this.#site;
-    for (;;) {
+    for (let hasWaited = false; ; hasWaited = true) {
       if (environment.monotonicMs() >= this.#turnAtMs + TURN_MS) {
         await nextTurn(environment);
         this.#turnAtMs = environment.monotonicMs();
@@ -123,6 +126,7 @@ export class Feed {
       throwIfAborted(this.#slot.signal);
       if (this.#turnAtMs >= this.#grownAtMs + GROWTH_MS) this.#grow();
       if (this.#work(take)) return;
+      if (hasWaited && run?.waitsForClock) return this.#reportIdle(run);
       for (const input of this.#inputs) input.refresh();
       await this.#wakeup.wait(this.#inputs.some(({ isFetching }) => isFetching) ? BEHIND_POLL_MS : IDLE_POLL_MS);
     }
@@ -146,6 +150,12 @@ export class Feed {
       if (!take({ topic, partition, offset, timestamp, key, value, headers }, isOld, watermark)) return true;
       if (count % RECORDS_PER_CLOCK_CHECK === 0 && environment.monotonicMs() >= this.#turnAtMs + TURN_MS) return true;
     }
+  }
+
+  #reportIdle(run: Pick<MemoryRun, 'idle'>): void {
+    this.#merge.watch();
+    const idleAtMs = this.#merge.completeAtMs ?? Number.NEGATIVE_INFINITY;
+    if (Number.isFinite(idleAtMs)) run.idle(idleAtMs);
   }
 
   #add(spec: FeedTopic, partition: number, from: number, end: number, creditBytes: number): void {

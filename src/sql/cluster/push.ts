@@ -31,7 +31,7 @@ import type { SourceWarnings } from './warnings.ts';
 /** The size of the cache for decoded values of the query's state. */
 const CACHE_BYTES = 256 << 10;
 const LOST = 'Records were deleted before the query read them.';
-const LATE = 'Rows came after their windows had closed. Give the query a longer GRACE PERIOD.';
+const LATE = 'Rows came after their windows had closed, or after the versions of their time had left the table.';
 
 interface PushDependencies {
   readonly topics: ClusterTopics;
@@ -82,7 +82,7 @@ export async function preparePush(
   };
   async function* batches(): AsyncGenerator<ResultBatch> {
     while (results.left > 0) {
-      const failure = await feed.next(take).then(undefined, (error: unknown) => ({ error }));
+      const failure = await feed.next(take, run).then(undefined, (error: unknown) => ({ error }));
       yield results.takeBatch();
       if (failure && results.left > 0) throw failure.error;
     }
@@ -123,12 +123,12 @@ interface FeedTopicOptions {
 
 function feedTopicOf({ plan, timeBound }: MemoryRun, topic: string, { isEarliest, isOrdered, clock, inputs }: FeedTopicOptions): FeedTopic {
   const sources = plan.topology.nodes.flatMap(({ source }) => (source?.topic === topic ? source : []));
-  const bound = new TimeBound(clock, timeBound.maxAheadMs, true);
+  const bound = new TimeBound(clock, timeBound.maxAheadMs);
   return {
     topic,
     from: isEarliest ? 'beginning' : sources.some(({ isTable }) => isTable) ? 'silent' : 'end',
     load: inputs.loaderOf(topic, loaderOf(sources)),
     timing: isOrdered ? plan.timing.ofTopic(topic) : undefined,
-    timeOf: (partition) => new PartitionTime(sources, partition, false, bound),
+    timeOf: (partition) => new PartitionTime({ decoders: sources }, partition, false, bound),
   };
 }

@@ -10,7 +10,7 @@ import { runTogether } from '../../streams/runtime/follower.ts';
 import { StreamsInstance } from '../../streams/runtime/instance.ts';
 import { instanceSettings } from '../../streams/runtime/settings.ts';
 import type { Failure } from '../../streams/task/policy.ts';
-import type { PersistentQuery } from '../catalog/catalog.ts';
+import { isCreator, type PersistentQuery } from '../catalog/catalog.ts';
 import type { StoredTable } from '../pull/data.ts';
 import { buildTopology } from '../topology/build.ts';
 import type { CatalogControl } from './catalog-control.ts';
@@ -158,7 +158,9 @@ export class Runner {
     if (this.query.repair !== undefined)
       return repairTopic({ site, catalogLog: this.#catalogLog }, this.query, { built, registry, signal });
     const writersOf = (topic: string) => upstreamOf(this.#catalogLog.catalog, topic, application);
-    const definition = { ...built.definition, revision, incidents, writersOf, delays: delaysOf(this.#catalogLog.catalog, plan.root) };
+    const delays = delaysOf(this.#catalogLog.catalog, plan.root);
+    const resultTopic = isCreator(this.query) ? plan.sink?.topic : undefined;
+    const definition = { ...built.definition, revision, incidents, writersOf, delays, resultTopic };
     const given = { directory, memory: limits.persistentMemoryBytes, sessionTimeout: site.sessionTimeoutMs };
     const settings = instanceSettings({ ...given, url: new URL(STATE_PATH + application, url).href });
     await using instance = await StreamsInstance.start(definition, client, platform, settings, signal);

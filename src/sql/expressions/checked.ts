@@ -163,6 +163,8 @@ export interface Dialect {
    * and a string field that holds times is compared with a computed time in whole milliseconds.
    */
   readonly keepsFirstConversions?: boolean;
+  /** True for a query that resumes from a plan whose joins and windows have ksqlDB's defaults. */
+  readonly keepsKsqldbTimes?: boolean;
   /** If set, the checker records here the result of checking each expression. */
   readonly checked?: Map<Expression, Checked>;
 }

@@ -37,7 +37,8 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
   if (query.partitionBy[0] !== undefined)
     throw new SqlError('GROUP BY sets the key already. Leave PARTITION BY out.', query.partitionBy[0]);
   if (isTable && query.window !== undefined) throw new SqlError('WINDOW needs a stream, because the rows of a table change.', query.window);
-  const window = query.window && planWindow(query.window, query.emit === 'FINAL', planner.isPersistent);
+  const window =
+    query.window && planWindow(query.window, planner.dialect, { isFinal: query.emit === 'FINAL', isKept: planner.isPersistent });
   const groupBy = query.groupBy.map((key) => itemNamedBy(key, query, source) ?? key);
   const groups = new GroupScope(source, groupBy, window !== undefined);
   const finish = (): Relation => {

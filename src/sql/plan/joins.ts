@@ -1,6 +1,5 @@
 /** Plans a join of two streams or tables. */
 
-import { DAY_MS } from '../../java/calendar.ts';
 import { SqlError } from '../errors.ts';
 import { check } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
@@ -14,6 +13,7 @@ import { adaptKey, canonicalKey, commonKeyType } from './key-types.ts';
 import { hasKey, isEqualTo, type KeyColumn, OWN_PLACEMENT, type Placement, type Planner, type Relation } from './relation.ts';
 import { NameGenerator } from './selection.ts';
 import { computesNullGroups, hasNullGroups, type JoinSide, type JoinStep, kindOf } from './steps.ts';
+import { hasKsqldbTimes, planJoinWindow } from './windows.ts';
 
 /** One equality of ON. Each side is an expression over its own row. */
 interface JoinKeyPair {
@@ -73,7 +73,8 @@ export function planJoin(left: Relation, right: Relation, join: Join, planner: P
     type: join.type,
     isForeign,
     window: left.window,
-    within: withinOf(join),
+    within: planJoinWindow(join, planner.dialect),
+    keepsVersions: (isLookup && !isForeign && !hasKsqldbTimes(planner.dialect)) || undefined,
     left: joinSideOf(left, leftKeys, isOnKeys[0], movesLeft, convert),
     right: joinSideOf(right, rightKeys, isOnKeys[1], movesRight, convert),
     keepMs: spans.length === 0 ? undefined : Math.max(...spans),
@@ -198,10 +199,4 @@ function chooseRepartitions(left: Relation, right: Relation, leftKeys: Checked[]
   }
   if (first !== undefined && !isLookup) return [false, true, first];
   return [true, second === undefined, second ?? OWN_PLACEMENT];
-}
-
-function withinOf({ within }: Join): JoinStep['within'] {
-  if (within === undefined) return undefined;
-  const { beforeMs, afterMs, graceMs } = within;
-  return { beforeMs, afterMs, graceMs: graceMs ?? Math.max(0, DAY_MS - 2 * beforeMs), isEager: graceMs === undefined };
 }

@@ -36,11 +36,11 @@ export function withLoadedTables<Root extends Step>(root: Root, tables: Readonly
 }
 
 /**
- * Whether a join keeps the versions of its table's loaded rows. A table that is joined or aggregated first has none, because its inputs
- * are loaded in no particular order. The stream then sees its rows as they were when the query began.
+ * Whether a join keeps the versions of its table's loaded rows. That takes a store of its own, which only a join without
+ * `keepsVersions` has, and only for a table that is not joined or aggregated first.
  */
 export function keepsLoadedVersions(join: JoinStep): boolean {
   const isPlain = (step: Step) =>
     step.kind === 'filter' || step.kind === 'project' || (step.kind === 'source' && step.loaded !== undefined);
-  return isLookup(join) && stepsOf(join.right.input).every(isPlain);
+  return isLookup(join) && !join.keepsVersions && stepsOf(join.right.input).every(isPlain);
 }

@@ -59,9 +59,14 @@ function stateRelevantParts(step: Step, keepsRows: boolean): unknown {
       return {
         ...step,
         keepMs: undefined,
+        within: step.within && { ...step.within, isGraceImplied: undefined },
         left: { ...step.left, input: stateRelevantParts(step.left.input, true) },
         right: { ...step.right, input: stateRelevantParts(step.right.input, true) },
       };
+    case 'aggregate': {
+      const window = step.window && { ...step.window, isGraceImplied: undefined };
+      return { ...step, window, input: stateRelevantParts(step.input, keepsRows) };
+    }
     case 'rank':
       // Leaves `expiry` out of the comparison, as `keepMs` is for a join. Both are derived from the other fields, and older plans lack
       // them.

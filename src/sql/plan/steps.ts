@@ -85,6 +85,8 @@ export interface PlannedWindow extends KeyWindow {
   /** How long a closed window can still be queried. */
   readonly keepMs: number;
   readonly isFinal: boolean;
+  /** Set if the query states no grace. A late row then fails, instead of being dropped. */
+  readonly isGraceImplied?: true | undefined;
 }
 
 /**
@@ -137,8 +139,24 @@ export interface JoinStep {
   readonly window: KeyWindow | undefined;
   /** How long after its window's end a repartitioned windowed table keeps each row. Undefined means for ever. */
   readonly keepMs?: number | undefined;
-  /** The time bounds of a join of two streams. An eager outer join emits an unmatched row at once, instead of after the grace period. */
-  readonly within: { readonly beforeMs: number; readonly afterMs: number; readonly graceMs: number; readonly isEager: boolean } | undefined;
+  /** Set for a join of two streams. */
+  readonly within: JoinWindow | undefined;
+  /** Set for a join of a stream with a table that keeps the versions of its rows, so that a late record finds the row of its time. */
+  readonly keepsVersions?: true | undefined;
+}
+
+/** The time bounds of a join of two streams. */
+export interface JoinWindow {
+  readonly beforeMs: number;
+  readonly afterMs: number;
+  /** How long after its window a row is kept for partners that come out of order. */
+  readonly graceMs: number;
+  /** True if an outer join emits an unmatched row at once. */
+  readonly isEager: boolean;
+  /** How long after its window an unmatched row waits, also by the clock. If it is missing, the join follows Kafka Streams. */
+  readonly waitMs?: number | undefined;
+  /** See `PlannedWindow`. */
+  readonly isGraceImplied?: true | undefined;
 }
 
 /** Keeps the first rows of each group. It appends the rank to the row. Its key is an array of the group's keys and the rank. */

@@ -102,7 +102,7 @@ async function planCompatibly(replaced: Plan | undefined, { planned }: ResolvedQ
     const stored = await planned((query, dialect, resolve) => planPersistentQuery(query, { ...dialect, ...rules }, resolve));
     return { ...stored, root: inheritFrom(replaced, stored.root) };
   };
-  for (const rules of [{}, ...EARLIER_RULES]) {
+  for (const rules of [{}, ...EARLIER_RULES].flatMap((each) => [each, { ...each, keepsKsqldbTimes: true }])) {
     try {
       const stored = await planBy(rules);
       if (fits(stored)) return stored;

@@ -5,8 +5,9 @@ import { Graph } from '../../streams/dsl/graph.ts';
 import { DEFAULT_QUIET_AFTER_MS } from '../../streams/merge/merge.ts';
 import type { Queryable } from '../../streams/query/stores.ts';
 import type { Definition } from '../../streams/runtime/definition.ts';
+import { RowError } from '../errors.ts';
 import { FIRST_RULES } from '../functions/declare.ts';
-import { PLAN_VERSION, type Plan, type SourceStep, type Step, stepsOf } from '../plan/steps.ts';
+import { dialectOfPlan, PLAN_VERSION, type Plan, type SourceStep, type Step, stepsOf } from '../plan/steps.ts';
 import { withStoredKeyOrder } from '../plan/versions.ts';
 import { limitIn, MAX_TIME_AHEAD, QUIET_AFTER } from '../statements/settings.ts';
 import type { Row } from '../types.ts';
@@ -32,6 +33,9 @@ export interface QueryTopology {
 export const RESULT = 'result';
 /** The idle time after which a query with a TTL advances its time by the clock, so that rows also expire on a quiet topic. */
 const EXPIRY_IDLE_MS = 1_000;
+const LATE_WITHOUT_GRACE = new RowError(
+  'The row is further out of order than the default grace allows. Give the query a GRACE PERIOD, which drops the rows that are later than it.',
+);
 
 /**
  * Builds the topology of a plan.
@@ -62,14 +66,22 @@ export async function buildTopology(stored: Plan, options: BuildOptions): Promis
     policies: {
       onError: plan.deadLetterTopic === undefined ? 'skip' : { deadLetter: plan.deadLetterTopic },
       onLate: 'skip',
+      impliedGraces: { steps: new Set(steps.flatMap(impliedGraceOf)), error: LATE_WITHOUT_GRACE },
       onFailure: options.onFailure,
     },
     idleAfterMs: plan.ttlMs === undefined || hasWindows ? undefined : EXPIRY_IDLE_MS,
     quietAfterMs: limitIn(plan.settings, QUIET_AFTER) ?? DEFAULT_QUIET_AFTER_MS,
     maxTimeAheadMs: limitIn(plan.settings, MAX_TIME_AHEAD),
+    keepsKafkaTime: dialectOfPlan(plan) === 'ksqldb',
     drop: [],
   };
   return { definition, rowOf: materialized?.rowOf };
+}
+
+/** Returns the step's name if it has a window without a stated grace. */
+function impliedGraceOf(step: Step): string[] {
+  if (step.kind === 'aggregate') return step.window?.isGraceImplied ? [step.name] : [];
+  return step.kind === 'join' && step.within?.isGraceImplied ? [step.name] : [];
 }
 
 function buildStep(building: BuildContext, step: Exclude<Step, SourceStep>, built: ReadonlyMap<Step, BuiltStep>): BuiltStep {

@@ -7,8 +7,9 @@ import { repartition } from '../../streams/dsl/topics.ts';
 import { computedKeys, type KeyFormat, type Windowed, windowedKeys } from '../../streams/state/keys.ts';
 import { structuredValues as values } from '../../streams/state/values.ts';
 import { withKey } from '../../streams/topology/item.ts';
+import { RowError } from '../errors.ts';
 import { keepsLoadedVersions } from '../plan/lookup-tables.ts';
-import type { JoinSide, JoinStep } from '../plan/steps.ts';
+import { dialectOfPlan, type JoinSide, type JoinStep } from '../plan/steps.ts';
 import type { Row, Value } from '../types.ts';
 import type { BuildContext, BuiltStep } from './context.ts';
 import { compileKey, compileRow } from './evaluation.ts';
@@ -16,6 +17,9 @@ import { endOf, isNullGroup, type Key, keyOf as keyOfValues, valuesOfKey } from 
 import { withLoadedVersions } from './loaded-rows.ts';
 import { addStreamNode } from './stateless.ts';
 import { toWindowCopy } from './window-copy.ts';
+
+const NULL_KEYS_MEET =
+  'Both sides of a FULL JOIN have this key, which holds a null. They do not match, but the result has only one row for each key. Filter them out in a subquery, or write CREATE MATERIALIZED VIEW.';
 
 export function buildJoin(building: BuildContext, step: JoinStep, leftInput: BuiltStep, rightInput: BuiltStep): BuiltStep {
   const { name, type, within, isForeign, window } = step;
@@ -34,14 +38,19 @@ export function buildJoin(building: BuildContext, step: JoinStep, leftInput: Bui
     if (!hasNull(step, key)) return paired(first, second, key);
     return type === 'inner' ? null : paired(first, null, key);
   };
-  const joiner = leftInput.materialized !== undefined && keyCount > 0 && type !== 'outer' ? unlessNull : paired;
+  const refusingNull: Join['joiner'] = (first, second, key) => {
+    if (first !== null && second !== null && hasNull(step, key)) throw new RowError(NULL_KEYS_MEET);
+    return paired(first, second, key);
+  };
+  const ofFullJoin = dialectOfPlan(building.plan) === 'ksqldb' ? paired : refusingNull;
+  const joiner = type === 'outer' ? ofFullJoin : leftInput.materialized !== undefined && keyCount > 0 ? unlessNull : paired;
   const join = (options?: Join['options']): Join => ({
     type: isSwapped ? 'left' : type,
     kind: `${type} join`,
     name,
     joiner,
     options,
-    isEager: within?.isEager,
+    unmatched: within && { isEager: within.isEager, waitMs: within.waitMs },
     repeatsDeletes: true,
   });
   const stored = (table: TableFlow): BuiltStep => ({ flow: table, materialized: { table, rowOf: (row) => row as Row } });
@@ -63,8 +72,9 @@ export function buildJoin(building: BuildContext, step: JoinStep, leftInput: Bui
   const [first, second] = isSwapped ? [right, left] : [left, right];
   if (leftInput.materialized !== undefined) return stored(joinTables(first as TableFlow, second as TableFlow, join()));
   if (within === undefined) {
-    const table = keepsLoadedVersions(step) ? withLoadedVersions(right as TableFlow, `${name}-versions`) : (right as TableFlow);
-    return { flow: joinTable(left, table, join()) };
+    const table = right as TableFlow;
+    if (keepsLoadedVersions(step)) return { flow: joinTable(left, withLoadedVersions(table, `${name}-versions`), join()) };
+    return { flow: joinTable(left, table, join(step.keepsVersions ? undefined : { history: 'none' })) };
   }
   const [before, after] = isSwapped ? [within.afterMs, within.beforeMs] : [within.beforeMs, within.afterMs];
   return { flow: joinStreams(first, second, join({ within: { before, after }, grace: within.graceMs })) };

@@ -1,5 +1,5 @@
 /**
- * Lookups in a table whose existing records are loaded before a stream's backlog (see `SourceStep.loaded`).
+ * Lookups with ksqlDB's rules in a table whose existing records are loaded before a stream's backlog (see `SourceStep.loaded`).
  *
  * A record finds the version of a row that was valid at its time, as it would have done live. If the row is younger than the record, it
  * finds the row as it was when the query began. So the loaded versions are kept until the stream has passed them: the section `v` has the
@@ -30,7 +30,8 @@ export function isLoaded({ endOffsets, untilMs = -1 }: LoadedRecords, record: So
 export function withLoadedVersions({ graph, keys, node: parent }: TableFlow, name: string): TableFlow {
   const create = (step: TaskStep) => new LoadedVersions(step, step.readerOf(parent));
   const node = graph.add({ kind: 'versions', name, parents: [parent], layout: 'versions of loaded rows', usesOld: true, create });
-  return { graph, keys, node };
+  // It counts as a versioned table, so that a lookup passes its time on and keeps no further versions.
+  return { graph, keys, node, historyMs: 0 };
 }
 
 class LoadedVersions implements Operator {

@@ -54,7 +54,7 @@ export async function buildSource(
   };
   const partitionKeyOf =
     keys !== undefined && source.key.format.name === 'JSON'
-      ? (key: Uint8Array) => (graph.topicKeys.comparesBytes ? key : withoutEscapes(keys, key))
+      ? (key: Uint8Array) => (graph.topicKeys.comparesBytes ? graph.topicKeys.checked(key) : withoutEscapes(keys, key))
       : undefined;
   const spec = {
     topic: source.topic,

@@ -54,8 +54,8 @@ export function addTableNode(
         if (isFilter && value === null && old === null && item.kind === 'update') return;
         step.forward(itemOf(key, id, value, timestamp, headers, old, item.kind));
       },
-      read(id, key) {
-        const row = readParent(id, key);
+      read(id, key, asOf) {
+        const row = readParent(id, key, asOf);
         const value = compute(row?.value ?? null, key);
         return row === undefined || value === null ? undefined : rowOf(value, row.timestamp);
       },

@@ -10,10 +10,12 @@ import { type Manifest, parseManifest, streamsNames } from '../../contracts/stre
 import type { Definition } from '../runtime/definition.ts';
 import { deadLetterTopicsOf } from '../task/policy.ts';
 import type { TopicLimits } from '../task/topic-limits.ts';
+import { loadableTopicsOf } from '../topology/lookups.ts';
 import { buildManifest, FORMAT, findConflicts, hasSameSteps } from '../topology/manifest.ts';
+import type { Topology } from '../topology/node.ts';
 import { type Plan, planOf, userTopicsOf } from '../topology/plan.ts';
 import { invalid } from '../topology/quantities.ts';
-import { fitKeys, samplePlacement } from './key-samples.ts';
+import { samplePlacement, sampleSpellings } from './key-samples.ts';
 import { createTopics, findTopicConflicts } from './own-topics.ts';
 import { awaitPromotedTopics } from './promoted-topics.ts';
 import { type Registration, register } from './registration.ts';
@@ -131,7 +133,7 @@ async function fetchNewestManifest(
 }
 
 async function buildPlan(
-  { topology, policies, delays }: Definition,
+  { topology, policies, delays, keepsKafkaTime }: Definition,
   topics: Deployment['topics'],
   stored: Manifest | undefined,
   deployer: DeployContext,
@@ -140,10 +142,32 @@ async function buildPlan(
   const advice = 'Create them with flotilla topic create.';
   if (missing.length > 0)
     throw invalid(`${topology.application} needs topics that do not exist, or that it may not describe: ${missing.join(', ')}. ${advice}`);
-  fitKeys(topology, stored, deployer.log);
-  const options = { countOf: (topic: string) => topics.get(topic)?.partitions.length, stored, delays };
-  const { partitioners, misplaced } = await samplePlacement(deployer.client, planOf(topology, options), stored, deployer.signal);
+  topology.topicKeys.fitTo(stored?.firstFormat ?? stored?.format ?? FORMAT);
+  const loaded = await fetchLoadedEnds(topology, topics, stored, deployer);
+  const options = { countOf: (topic: string) => topics.get(topic)?.partitions.length, stored, delays, keepsKafkaTime, loaded };
+  const draft = planOf(topology, options);
+  if (topology.topicKeys.comparesBytes) await sampleSpellings(deployer.client, draft, deployer.signal);
+  const { partitioners, misplaced } = await samplePlacement(deployer.client, draft, stored, deployer.signal);
   return planOf(topology, { ...options, partitioners, misplaced: new Set([...misplaced, ...deployer.misplaced]) });
+}
+
+/** Returns the end offsets of the tables that are looked up, and that the application has not read before. */
+async function fetchLoadedEnds(
+  topology: Topology,
+  topics: Deployment['topics'],
+  stored: Manifest | undefined,
+  { client, signal }: DeployContext,
+): Promise<Manifest['loaded']> {
+  const read = stored?.pieces.flatMap(({ inputs }) => inputs) ?? [];
+  const loaded = new Map<string, number[]>();
+  for (const topic of loadableTopicsOf(topology)) {
+    // SQL notes in its plans which records are loaded.
+    const isPlanned = topology.nodes.some(({ source }) => source?.topic === topic && source.isFirst !== undefined);
+    if (isPlanned || read.includes(topic)) continue;
+    const queries = topics.get(topic)?.partitions.map(({ partition }) => ({ topic, partition, at: 'end' as const })) ?? [];
+    loaded.set(topic, await client.admin.listOffsets(queries, { signal, isolation: 'read_uncommitted' }));
+  }
+  return Object.fromEntries(loaded);
 }
 
 /**

@@ -2,10 +2,8 @@
 import { committedFrom } from '../../admin/committed-records.ts';
 import { copyOf } from '../../base/bytes.ts';
 import { concurrently } from '../../base/concurrently.ts';
-import type { Client, ClientLogger } from '../../client/index.ts';
+import type { Client } from '../../client/index.ts';
 import type { Manifest, PartitionerName } from '../../contracts/streams-state.ts';
-import { FORMAT } from '../topology/manifest.ts';
-import type { Topology } from '../topology/node.ts';
 import { explains, type PlacedKey, partitionerOf } from '../topology/partitioners.ts';
 import { type Plan, placedKeyOf } from '../topology/plan.ts';
 import type { Input, Subtopology } from '../topology/subtopology.ts';
@@ -31,15 +29,14 @@ const KEYS_PER_PARTITION = 32;
 const CREDIT_BYTES = 32 << 10;
 
 /**
- * Makes the topology compare JSON keys the way its stored state does: by their bytes if an older release created that state, and otherwise
- * in canonical form. Call it before any key is read.
+ * Shows the topology how its producers have spelled JSON keys so far, so that it notices another spelling from the first record on. Only
+ * state that compares keys by their bytes needs that. @throws as `TopicKeys.checked`
  */
-export function fitKeys({ application, topicKeys }: Topology, stored: Manifest | undefined, log: ClientLogger): void {
-  const advice =
-    'The state is from a release that compared JSON keys by their bytes, so keys that are spelled in these two ways do not meet. After flotilla streams reset they do.';
-  topicKeys.fitTo(stored?.firstFormat ?? stored?.format ?? FORMAT, (...spellings) =>
-    log.warn('streams.key-spellings', { application, spellings, advice }),
-  );
+export async function sampleSpellings(client: Client, { subtopologies, partitions }: Plan, signal: AbortSignal): Promise<void> {
+  for (const input of subtopologies.flatMap(({ inputs }) => inputs)) {
+    if (!input.isKeyed || input.decoders.every(({ partitionKeyOf }) => partitionKeyOf === undefined)) continue;
+    await sampleKeys(client, input, partitions.get(input.topic) ?? 0, signal);
+  }
 }
 
 /** Samples the inputs of the stateful sub-topologies for which the stored manifest has no partitioner yet, and chooses one for each. */

@@ -1,10 +1,11 @@
 /** Builds the topology's nodes for joins of streams and tables. */
 import { type ForeignId, Publisher, Resolver, subscriber } from '../operators/foreign-key-join.ts';
 import { delayJoin, lookupJoin } from '../operators/lookup-join.ts';
-import { type Joiner, type JoinType, StreamJoin, type StreamJoinShape } from '../operators/stream-join.ts';
+import { type Joiner, type JoinType, StreamJoin, type StreamJoinShape, type UnmatchedRule, waitMsOf } from '../operators/stream-join.ts';
 import { TableJoin } from '../operators/table-join.ts';
 import { structuredValues } from '../state/values.ts';
 import type { Item } from '../topology/item.ts';
+import { DEFAULT_HISTORY_MS, shareTopic } from '../topology/lookups.ts';
 import type { Step, TimeUse } from '../topology/node.ts';
 import { invalid, millisecondsOf } from '../topology/quantities.ts';
 import { copartition } from './copartition.ts';
@@ -23,14 +24,14 @@ export interface Join {
   readonly joiner: Joiner;
   readonly options: Options;
   /**
-   * Only SQL sets these two options. `isEager` emits an unmatched record at once, instead of when its window closes (see
+   * Only SQL sets these two options. `unmatched` says when an unmatched record is emitted, which by default is after the grace (see
    * `StreamJoinShape`). `repeatsDeletes` passes on a delete even if the result had no such row (see `TableShape`).
    */
-  readonly isEager?: boolean | undefined;
+  readonly unmatched?: UnmatchedRule | undefined;
   readonly repeatsDeletes?: boolean | undefined;
 }
 
-export function joinStreams(left: Flow, right: Flow, { type, kind, name, joiner, options, isEager }: Join): Flow {
+export function joinStreams(left: Flow, right: Flow, { type, kind, name, joiner, options, unmatched }: Join): Flow {
   const read = checkOptions(options, ['within', 'grace', 'left', 'right'], kind);
   const { within } = read;
   const { before, after } =
@@ -43,36 +44,50 @@ export function joinStreams(left: Flow, right: Flow, { type, kind, name, joiner,
     { flow: right, name: `${name}-right`, values: values[1], needsKey: type !== 'outer' },
   ]);
   const layout = `${type} join of streams from ${beforeMs} ms before to ${afterMs} ms after, with a grace of ${graceMs} ms`;
-  const create = checked((step) => new StreamJoin(step, { type, keys, values, beforeMs, afterMs, graceMs, joiner, isEager }));
-  const time = joinTimeUse({ beforeMs, afterMs, graceMs, isEager, keepsUnmatched: type !== 'inner' });
+  const times = { beforeMs, afterMs, graceMs, ...(unmatched ?? { waitMs: graceMs }) };
+  const create = checked((step) => new StreamJoin(step, { type, keys, values, joiner, ...times }));
+  const time = joinTimeUse({ ...times, keepsUnmatched: type !== 'inner' });
   return { graph: left.graph, keys, node: left.graph.add({ kind, name, parents, layout, time, create }) };
 }
 
 /** Returns how a join of streams depends on event time. An unmatched record is emitted only after its window and the grace have ended. */
 export function joinTimeUse(
-  join: Pick<StreamJoinShape, 'beforeMs' | 'afterMs' | 'graceMs' | 'isEager'> & { readonly keepsUnmatched: boolean },
+  join: Pick<StreamJoinShape, 'beforeMs' | 'afterMs' | 'graceMs' | keyof UnmatchedRule> & { readonly keepsUnmatched: boolean },
 ): TimeUse {
   const holdsRecords = join.keepsUnmatched && join.isEager !== true;
-  const delayMs = holdsRecords ? Math.max(join.beforeMs, join.afterMs) + join.graceMs + 2 : 0;
+  const delayMs = holdsRecords ? Math.max(join.beforeMs, join.afterMs) + waitMsOf(join) + 2 : 0;
   return { canBeLate: true, includesEnd: true, holdsRecords, delayMs };
 }
 
 export function joinTable(stream: Flow, table: TableFlow, { type, kind, name, joiner, options }: Join): Flow {
-  const { grace, value } = checkOptions(options, ['grace', 'value'], kind);
+  const { grace, history, value } = checkOptions(options, ['grace', 'history', 'value'], kind);
   const graceMs = grace === undefined ? undefined : millisecondsOf(grace, `The option 'grace' of ${kind}`);
   if (graceMs !== undefined && graceMs >= (table.historyMs ?? 0))
     throw invalid(`The join '${name}' has a grace, so its table needs a history that is longer than the grace.`);
+  if (history !== undefined && table.historyMs !== undefined)
+    throw invalid(`The table of the join '${name}' has a history of its own. Leave out the join's.`);
+  const historyMs = lookupHistoryOf(stream, table, history);
+  const isByTime = historyMs !== undefined || table.historyMs !== undefined;
   const values = codecOf(value);
   const { keys, parents, checked } = copartition([{ flow: stream, name, values, needsKey: type === 'inner' }], table.keys);
   const create = checked((step) => {
     const read = step.readerOf(table.node);
-    const lookUp = ({ id, key, timestamp }: Item) => (id === undefined ? undefined : read(id, key, timestamp)?.value);
+    const lookUp = ({ id, key, timestamp }: Item) =>
+      id === undefined ? undefined : read(id, key, isByTime ? timestamp : undefined)?.value;
     const join = lookupJoin(step, { isLeft: type === 'left', joiner, lookUp });
     return graceMs === undefined ? join : delayJoin(step, join, graceMs, keys, values);
   });
   const time = { canBeLate: false, holdsRecords: true, includesEnd: true, delayMs: (graceMs ?? 0) + 1 };
   const state = graceMs === undefined ? {} : { layout: 'records that wait for a table', time };
-  return { graph: stream.graph, keys, node: stream.graph.add({ kind, name, parents, tables: [table.node], ...state, create }) };
+  return { graph: stream.graph, keys, node: stream.graph.add({ kind, name, parents, tables: [table.node], historyMs, ...state, create }) };
+}
+
+/** Returns how long a lookup makes its table keep the versions of its rows, or undefined if it needs none kept. */
+function lookupHistoryOf(stream: Flow, table: TableFlow, history: unknown): number | undefined {
+  if (history === 'none' || table.historyMs !== undefined) return undefined;
+  if (history !== undefined) return millisecondsOf(history, "The option 'history', unless it is 'none',");
+  // A record that also changes the table, as in a running count, must see the rows in the order of its topic.
+  return shareTopic(stream.graph, stream.node, table.node) ? undefined : DEFAULT_HISTORY_MS;
 }
 
 export function joinGlobal({ graph, node: parent, keys }: Flow, table: GlobalFlow, { type, kind, name, joiner, options }: Join): Flow {

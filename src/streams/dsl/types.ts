@@ -31,7 +31,7 @@ export interface ExpiryOptions {
 export interface TableOptions extends ExpiryOptions {
   /**
    * Keeps the versions of each row for this long, and refuses older writes as late. A stream then joins the version that was valid at its
-   * record's time. It cannot be combined with `ttl`. Default: only the last row by offset is kept.
+   * record's time, and no row if it is older than the row. It cannot be combined with `ttl`. Default: the last row by offset is current.
    */
   readonly history?: Duration | undefined;
 }
@@ -79,6 +79,12 @@ export interface StreamJoinOptions<Left, Right> {
 }
 
 export interface LookupOptions<Value> extends StoreOptions<Value> {
+  /**
+   * How long the join keeps the earlier versions of the table's rows, so that each record finds the row of its own time. A record whose
+   * version is gone is late. With `'none'`, a record finds the newest row that its task has read, as in Kafka Streams. Default: 24 hours,
+   * or `'none'` if the table is computed from the stream's own topic. Leave it out for a table with a `history` of its own.
+   */
+  readonly history?: Duration | 'none' | undefined;
   /**
    * Delays each record's lookup until stream time is this far past the record's time, so that late table updates are seen. The table must
    * have a longer `history`. Default: records do not wait.

@@ -9,6 +9,7 @@ import { type DueEntry, TimeQueue } from '../state/time-queue.ts';
 import type { Codec } from '../state/values.ts';
 import { type Item, itemOf, NO_HEADERS } from '../topology/item.ts';
 import type { Operator, Row, RowReader, Step } from '../topology/node.ts';
+import { RowVersions } from './row-versions.ts';
 
 /** The prefix of the section with the rows. Queries read it. */
 export const ROWS = 't';
@@ -27,12 +28,13 @@ export interface TableShape {
 /**
  * Returns the codec for stored rows, which writes `TIMESTAMP:VALUE` (the top of this file has the details). A row whose value is null, as a
  * window's can be, has no colon and no value.
+ * @param keepsText True if a row keeps its value's stored text in memory, so that it can be stored again without its serde.
  */
-export function rowCodec(values: Codec): Codec<Row> {
+export function rowCodec(values: Codec, keepsText = false): Codec<Row> {
   return {
     encode(row) {
       const { timestamp, value, text, spelling } = row;
-      row.text = undefined;
+      if (!keepsText) row.text = undefined;
       const head = spelling === undefined ? timestamp : `${timestamp},${spelling.replace(/[%:]/g, encodeURIComponent)}`;
       return value === null ? String(head) : `${head}:${text ?? values.encode(value)}`;
     },
@@ -41,6 +43,7 @@ export function rowCodec(values: Codec): Codec<Row> {
       const head = colon < 0 ? text : text.slice(0, colon);
       const comma = head.indexOf(',');
       const row = rowOf(colon < 0 ? null : values.decode(text.slice(colon + 1)), Number(comma < 0 ? head : head.slice(0, comma)));
+      if (keepsText && colon >= 0) row.text = text.slice(colon + 1);
       if (comma >= 0) row.spelling = decodeURIComponent(head.slice(comma + 1));
       return row;
     },
@@ -95,21 +98,32 @@ export abstract class StoredTable implements Operator {
   protected readonly rows: Section<Row>;
   /** The ids of the rows, each queued at or before its expiry time. A row that was updated meanwhile is queued again when it is due. */
   readonly #expiries: TimeQueue;
+  /** Set if a stream looks up the rows of its records' times. */
+  readonly #versions: RowVersions | undefined;
 
   constructor(step: Step, shape: TableShape) {
+    const { historyMs } = step;
+    const codec = rowCodec(shape.values, historyMs !== undefined);
     this.step = step;
     this.shape = shape;
-    this.rows = step.store.section(ROWS, rowCodec(shape.values));
+    this.rows = step.store.section(ROWS, codec);
+    this.#versions = historyMs === undefined ? undefined : new RowVersions(step, this.rows, codec, historyMs);
     this.time = step.store.counter('time', -1);
     this.#expiries = new TimeQueue(step.store, 'expiries');
   }
 
   abstract process(item: Item, input: number): void;
 
-  readonly read: RowReader = (id) => this.rows.get(id);
+  readonly read: RowReader = (id, _key, asOf) =>
+    asOf === undefined || this.#versions === undefined ? this.rows.get(id) : this.#versions.rowAt(id, asOf);
 
   drain(limit: number): boolean {
-    return this.shape.ttlMs !== undefined && this.#expiries.drain(this.time.value, limit, this.#expire);
+    if (this.shape.ttlMs !== undefined && this.#expiries.drain(this.time.value, limit, this.#expire)) return true;
+    return this.#versions?.drain(limit) ?? false;
+  }
+
+  wakeAtMs(): number {
+    return this.#versions?.wakeAtMs ?? Number.POSITIVE_INFINITY;
   }
 
   /** Moves stream time. Call it before you read the row, so that an expired row is not used. */
@@ -139,6 +153,7 @@ export abstract class StoredTable implements Operator {
     const id = item.id as string;
     const old = row === undefined ? null : row.value;
     let kept = row;
+    this.#versions?.replace(id, row, timestamp);
     if (value === null || value === undefined) {
       if (row === undefined) return;
       this.rows.set(id, undefined);

@@ -5,6 +5,7 @@ import type { Client, ClientLogger, TopicInfo } from '../../client/index.ts';
 import type { Compression } from '../../record/types.ts';
 import type { WritersOf } from '../merge/upstream.ts';
 import type { Plan } from '../topology/plan.ts';
+import type { Erasure } from './erasure.ts';
 import type { IncidentLog } from './incident-log.ts';
 import type { LocalState } from './local-state.ts';
 import { MAX_SHARE_BYTES, type PendingBudget } from './pending-budget.ts';
@@ -24,7 +25,10 @@ export interface InstanceContext extends ApplicationSettings, InstanceSettings {
   msLeftToClose(): number | undefined;
   readonly state: LocalState;
   readonly incidents: IncidentLog;
+  readonly erasure: Erasure;
   readonly writersOf?: WritersOf | undefined;
+  /** See `Definition.resultTopic`. */
+  readonly resultTopic?: string | undefined;
 }
 
 /** The instance's context, together with the plan and the topics of one deployment. */
@@ -32,6 +36,8 @@ export interface Context extends InstanceContext {
   readonly plan: Plan;
   /** The version of the deployed topology: the offset of its manifest in the application's topology topic. */
   readonly version: number;
+  /** True if the state began in a release that let a record move stream time by any amount. */
+  readonly hasUnboundedTimes: boolean;
   /** Every topic that the plan reads or writes, as it was at the start. */
   topicOf(name: string): TopicInfo;
   /** How many tasks, active or standby, the instance has now. */

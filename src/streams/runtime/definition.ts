@@ -22,4 +22,8 @@ export interface Definition extends ApplicationSettings {
    */
   readonly writersOf?: WritersOf | undefined;
   readonly delays?: TimingOptions['delays'];
+  /** The topic of the table or view that a SQL query has created. An erasure must reach it as it reaches a changelog. */
+  readonly resultTopic?: string | undefined;
+  /** Set for a SQL query that follows ksqlDB's rules. See `TimingOptions`. */
+  readonly keepsKafkaTime?: boolean | undefined;
 }

@@ -21,6 +21,7 @@ import { keeperOf } from '../topology/plan.ts';
 import { StalePlanError } from '../topology/stale-plan.ts';
 import type { InstanceContext } from './context.ts';
 import type { Definition } from './definition.ts';
+import { Erasure } from './erasure.ts';
 import { runTogether } from './follower.ts';
 import { IncidentLog } from './incident-log.ts';
 import { LocalState } from './local-state.ts';
@@ -87,7 +88,19 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
     const { incidents = new IncidentLog(client, streamsNames.incidents(application)) } = definition;
     const instance = new StreamsInstance<Tables>(
       definition,
-      { ...definition, ...settings, application, client, environment, log, inContext, compressions, state, incidents },
+      {
+        ...definition,
+        ...settings,
+        application,
+        client,
+        environment,
+        log,
+        inContext,
+        compressions,
+        state,
+        incidents,
+        erasure: new Erasure(),
+      },
       platform,
     );
     try {
@@ -226,6 +239,9 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
     });
     this.#member = member;
     const duties = [runMaintenance, watchPlan, report, reportWaits].map((duty) => (stop: AbortSignal) => duty(member, stop));
+    const { erasure } = this.#base;
+    duties.push((stop) => erasure.purge(member.context, stop));
+    if (standsAside === undefined) duties.push((stop) => erasure.follow(member.context, stop));
     if (this.#definition.incidents === undefined) duties.push((stop) => reportHealthy(member, stop));
     await runTogether([(stop) => member.run(stop, joined), ...duties], signal);
   }

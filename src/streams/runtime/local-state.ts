@@ -1,10 +1,16 @@
-/** All local stores of an instance. It saves them when their changes fill their share of the memory, and deletes those that nobody uses. */
+/** All local stores of an instance. It saves them when their changes fill their share of the memory, and deletes what nobody uses. */
 import type { Clock } from '../../base/environment.ts';
 import type { StateDisk } from '../state/disk.ts';
 import { LocalStore } from '../state/local-store.ts';
 
 /** How long an unused store stays on the disk. A task that has moved away may come back soon, as in a rolling restart. */
 const KEEP_UNUSED_MS = 600_000;
+/** The longest time between two purges. It is the time after which brokers compact a topic that sets none. */
+const MAX_PURGE_INTERVAL_MS = 7 * 86_400_000;
+/** After a purge, the next one waits this many times as long as it took, so that a large state is not rewritten all the time. */
+const PURGE_REST = 10;
+/** The disk's key for the time of the last purge. */
+const PURGED_AT = 'p';
 
 /** Owns the instance's local stores. A store has one user at a time: {@link use} queues the others. */
 export class LocalState {
@@ -15,6 +21,10 @@ export class LocalState {
   /** The stores that nothing uses, and since when. */
   readonly #unusedSinceMs = new Map<string, number>();
   readonly #turns = new Map<string, Promise<unknown>>();
+  #purging: Promise<void> | undefined;
+  #restsUntilMs = 0;
+  /** The stores' checkpoints at the last purge, as a text. */
+  #purgedCheckpoints: string | undefined;
 
   static async open(disk: StateDisk, clock: Clock, maxUnsavedBytes: number): Promise<LocalState> {
     const state = new LocalState(disk, clock, maxUnsavedBytes);
@@ -75,9 +85,33 @@ export class LocalState {
     }
   }
 
+  /** Removes deleted and replaced values from the files, if the stores have changed and the last purge is `deadlineMs` ago. */
+  purge(deadlineMs: number): Promise<void> {
+    this.#purging ??= this.#purgeIfDue(deadlineMs).finally(() => {
+      this.#purging = undefined;
+    });
+    return this.#purging;
+  }
+
+  async #purgeIfDue(deadlineMs: number): Promise<void> {
+    if (this.#disk.purge === undefined) return;
+    const nowMs = Math.floor(this.#clock.wallMs());
+    const startedMs = this.#clock.monotonicMs();
+    const elapsedMs = Math.abs(nowMs - Number(this.#disk.get(PURGED_AT) ?? 0));
+    if (elapsedMs < Math.min(deadlineMs, MAX_PURGE_INTERVAL_MS) || startedMs < this.#restsUntilMs) return;
+    const checkpoints = JSON.stringify(Array.from(this.#stores.values(), ({ checkpoint }) => checkpoint));
+    if (checkpoints === this.#purgedCheckpoints) return;
+    await this.save();
+    await this.#disk.purge();
+    await this.#disk.write([[PURGED_AT, String(nowMs)]]);
+    const endedMs = this.#clock.monotonicMs();
+    this.#restsUntilMs = endedMs + PURGE_REST * (endedMs - startedMs);
+    this.#purgedCheckpoints = checkpoints;
+  }
+
   /** Waits for all users of the stores, saves the stores and closes the disk. Stop the users first. */
   async close(): Promise<void> {
-    await Promise.allSettled(this.#turns.values());
+    await Promise.allSettled([...this.#turns.values(), this.#purging]);
     await this.save().finally(() => this.#disk.close());
   }
 }

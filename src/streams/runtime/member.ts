@@ -93,7 +93,8 @@ export class Member {
     const { application, client, environment, log, policies, memory, url, maxTimeAheadMs, inContext, compressions } = base;
     const topicOf = (name: string) => must(topics.get(name), 'the plan names the topic', name);
     const taskCount = () => Math.max(this.#taskCount, this.roles.size);
-    this.context = { ...base, plan, version, topicOf, taskCount, pendingBudget: new PendingBudget(memory.pending) };
+    const hasUnboundedTimes = manifest.firstFormat === 1;
+    this.context = { ...base, plan, version, hasUnboundedTimes, topicOf, taskCount, pendingBudget: new PendingBudget(memory.pending) };
     this.id = id;
     this.standsAside = standsAside;
     this.manifest = new ManifestWatch(client, application, version);
@@ -107,11 +108,8 @@ export class Member {
       log,
       policies,
       plan,
-      timeBound: new TimeBound(
-        environment,
-        maxTimeAheadMs ?? DEFAULT_MAX_TIME_AHEAD_MS,
-        maxTimeAheadMs !== undefined || manifest.firstFormat !== 1,
-      ),
+      timeBound: new TimeBound(environment, maxTimeAheadMs ?? DEFAULT_MAX_TIME_AHEAD_MS),
+      erasure: base.erasure,
       cache: new Cache(memory.cache),
       shared: new Map(),
       inContext,

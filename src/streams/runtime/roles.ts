@@ -5,7 +5,9 @@ import type { ManifestWatch } from '../deploy/manifest-watch.ts';
 import type { Exchange } from '../merge/exchange.ts';
 import { withPrefix } from '../state/disk.ts';
 import type { LocalStore } from '../state/local-store.ts';
+import { counterKeyOf } from '../state/store.ts';
 import type { TaskOptions } from '../task/task.ts';
+import type { TimeBound } from '../task/time-bound.ts';
 import type { TaskId } from '../topology/plan.ts';
 import { invalid } from '../topology/quantities.ts';
 import { Committer } from './committer.ts';
@@ -96,6 +98,7 @@ export function runActive(
         const store = stores[id.subtopology.stores.findIndex((each) => each.name === name)] as LocalStore;
         return { get: (key: string) => store.get(key), isEmpty: store.checkpoint === undefined };
       };
+      if (context.hasUnboundedTimes) checkTimes(id, stores, options.timeBound);
       const loop = new TaskLoop(context, exchange, { id, starts, ends, committer }, { ...options, committedOf, inCallContext });
       const restored = role.progress.splice(0).reduce((sum, { from, offset }) => sum + offset - from, 0);
       const durationMs = Math.round(environment.monotonicMs() - startedMs);
@@ -128,6 +131,18 @@ async function checkEmpty({ application }: Context, { name }: TaskId, stores: re
     if (store.checkpoint === undefined || (await store.range(withPrefix(''), 1)).length === 0) continue;
     throw invalid(
       `The task ${name} has state, but the group ${application} has no offsets for its topics. They have expired or were deleted, or a topic was created anew. Set them with flotilla group reset, or begin again with flotilla streams reset.`,
+    );
+  }
+}
+
+/** Throws if a record from before times were bounded has moved a step's time far ahead, because all its records are late then. */
+function checkTimes({ subtopology }: TaskId, stores: readonly LocalStore[], bound: TimeBound): void {
+  for (const [at, { name }] of subtopology.stores.entries()) {
+    const canBeLate = subtopology.nodes.some((node) => node.name === name && node.time?.canBeLate);
+    const time = Number(stores[at]?.get(counterKeyOf('time')) ?? -1);
+    if (!canBeLate || bound.allows(time)) continue;
+    throw invalid(
+      `A record has moved the time of the step '${name}' to ${new Date(time).toJSON() ?? time}, so the step would find all others late. Compute its state again: run flotilla streams reset, or in SQL create the query anew.`,
     );
   }
 }

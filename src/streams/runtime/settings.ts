@@ -19,12 +19,12 @@ export interface StreamsOptions {
   /**
    * How long a record waits for another partition that has nothing to read. After that, event time may advance without that partition, and
    * its later records count as late unless they are within the grace period. With `'never'`, windows and joins of streams wait for every
-   * partition. Default: 1 s.
+   * partition, and the clock reports no record as unmatched. Default: 1 s.
    */
   readonly quietAfter?: Duration | 'never' | undefined;
   /**
    * How far a record's time may be ahead of the clock. A record beyond that fails at the steps that use time, and goes to `onError`.
-   * Default: 1 hour. An application that was first started before this option existed only warns, until you set it.
+   * Default: 1 hour.
    */
   readonly maxTimeAhead?: Duration | 'unlimited' | undefined;
   /** The names of steps that were removed, and whose state may be lost. Without it, the edited application refuses to start. */

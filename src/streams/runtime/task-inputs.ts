@@ -6,6 +6,7 @@ import { RepartitionInput } from '../merge/repartition-input.ts';
 import type { Cache } from '../state/store.ts';
 import type { PendingLosses } from '../task/losses.ts';
 import type { PartitionTime } from '../task/partition-time.ts';
+import { InputLostError } from '../task/policy.ts';
 import type { SourceRecord } from '../topology/node.ts';
 import { partitionOf } from '../topology/partitioners.ts';
 import { loaderOf, placedKeyOf, type TaskId } from '../topology/plan.ts';
@@ -116,7 +117,8 @@ export class TaskInput implements InputStart {
   }
 
   readonly #noteLoss = (from: number, to: number): void => {
-    const { application, log } = this.#context;
+    const { application, log, policies } = this.#context;
+    if (policies.onError === 'fail') throw new InputLostError(application, { topic: this.topic, partition: this.#id.partition, from, to });
     const advice = 'These offsets were deleted before the application read them, so its results lack their records. Keep the topic longer.';
     this.lost += to - from;
     this.#losses.add('lost', { step: 'source', topic: this.topic, partition: this.#id.partition, offset: to - 1 }, undefined, to - from);

@@ -213,7 +213,8 @@ export class TaskLoop {
   }
 
   #watch(): void {
-    if (this.#context.idleAfterMs !== undefined || this.#merge.isWaiting(this.#needsWatermarks)) this.#merge.watch();
+    if (this.#context.idleAfterMs !== undefined || this.task.waitsForClock || this.#merge.isWaiting(this.#needsWatermarks))
+      this.#merge.watch();
   }
 
   /** Called when there is no record to take. Advances the idle clock, and returns how many milliseconds to sleep. */
@@ -222,6 +223,7 @@ export class TaskLoop {
     // The task counts as idle only up to the time at which its upstream tasks are known to have had no records for it.
     const idleAtMs = Math.min(nowMs, this.#merge.completeAtMs ?? Number.NEGATIVE_INFINITY);
     this.#idleClock.tick(idleAtMs, Number.isFinite(idleAtMs));
+    if (Number.isFinite(idleAtMs)) this.task.idle(idleAtMs, this.#context.quietAfterMs);
     const pollMs = this.inputs.some(({ source }) => source.isFetching) ? BEHIND_POLL_MS : IDLE_POLL_MS;
     return Math.min(pollMs, this.task.wakeAtMs - this.#context.environment.wallMs());
   }

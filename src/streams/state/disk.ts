@@ -19,6 +19,8 @@ export interface StateDisk {
   /** Applies the changes atomically, in order. Null deletes. They are durable when the promise resolves. */
   write(changes: Iterable<readonly [key: string, value: string | null]>): Promise<void>;
   clear(range: KeyRange): Promise<void>;
+  /** Rewrites the files, so that they have no value that was deleted or replaced before the call. Absent if no such value stays. */
+  purge?(): Promise<void>;
   close(): Promise<void>;
 }
 

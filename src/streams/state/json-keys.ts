@@ -5,11 +5,13 @@
  */
 import type { Serde } from '../../client/index.ts';
 import { invalid } from '../topology/quantities.ts';
-import { bytesOf } from './binary.ts';
-import { isContainer, JsonTemplates, withValues } from './canonical-json.ts';
+import { binaryOf, bytesOf } from './binary.ts';
+import { canonicalJson, isContainer, JsonTemplates, withValues } from './canonical-json.ts';
 import { type KeyFormat, serdeKeys } from './keys.ts';
 
-const MAX_SHAPES = 1_000;
+const MAX_FORMS = 1_000;
+const ESCAPED_LETTER = /\\u(?!00[0-7])/;
+const RAW_LETTER = /[\x80-\xff]/;
 
 /** A base class whose constructor returns the given object, so that a subclass can add a private field to any object. */
 class ExistingObject {
@@ -48,18 +50,16 @@ function isJsonSerde(serde: Serde<unknown, never>): boolean {
   }
 }
 
-/** Called with two JSON keys that have the same properties but are written differently. */
-type OnMismatch = (one: string, other: string) => void;
-
 /** The formats of the keys in one application's topics. */
 export class TopicKeys {
   readonly #formats = new Map<object, KeyFormat>();
   readonly #templates = new JsonTemplates();
-  /** For each canonical key layout, the first layout that was actually seen. A layout is a JSON key's text with 0 for each value. */
-  readonly #shapes = new Map<string, string>();
+  /** The first form that was seen of each canonical layout, and of letters beyond ASCII. A layout is a key's text with 0 for each value. */
+  readonly #forms = new Map<string, string>();
+  /** Knows the layouts that have passed the check of their spelling. */
+  readonly #passed = new JsonTemplates();
   /** See {@link comparesBytes}. Undefined before the first deploy. */
   #comparesBytes: boolean | undefined;
-  #onMismatch: OnMismatch | undefined;
 
   /**
    * True if JSON keys are compared by their raw bytes, and not by their canonical form. That is so for state that an older release created
@@ -78,16 +78,33 @@ export class TopicKeys {
 
   /**
    * Chooses how JSON keys are compared, given the manifest format under which the state was created. State from format 1 is stored under
-   * the keys' raw bytes, so keys stay compared by bytes. `onMismatch` is then called once, when keys with the same properties are written
-   * in two ways.
+   * the keys' raw bytes, so keys stay compared by bytes, for as long as they are all spelled in one way.
    * @throws FlotillaError STREAMS_INVALID_TOPOLOGY
    */
-  fitTo(firstFormat: number, onMismatch: OnMismatch): void {
+  fitTo(firstFormat: number): void {
     const comparesBytes = firstFormat === 1;
     if (this.#comparesBytes === !comparesBytes && [...this.#formats.values()].some(({ spelling }) => spelling !== undefined))
       throw invalid('This definition has run on state that compares JSON keys in another way. Call defineStreams again for this state.');
     this.#comparesBytes = comparesBytes;
-    this.#onMismatch = onMismatch;
+  }
+
+  /**
+   * For state that compares keys by their bytes, checks that a JSON key is spelled like the earlier ones, and returns it.
+   * @throws FlotillaError STREAMS_INVALID_TOPOLOGY if equal keys could have different bytes
+   */
+  checked(key: Uint8Array): Uint8Array {
+    this.#checkSpelling(binaryOf(key));
+    return key;
+  }
+
+  #checkSpelling(spelling: string): void {
+    if (this.#passed.knows(spelling)) return;
+    if (ESCAPED_LETTER.test(spelling)) this.#noteForm('letters', '"\\u00e9"');
+    if (RAW_LETTER.test(spelling)) this.#noteForm('letters', '"é"');
+    if (!isContainer(spelling)) return;
+    const layout = withValues(spelling, () => '0');
+    this.#noteForm(canonicalJson(layout), layout);
+    this.#passed.canonical(spelling);
   }
 
   #jsonKeys(plain: KeyFormat): KeyFormat {
@@ -97,7 +114,7 @@ export class TopicKeys {
     };
     return {
       isText: false,
-      idOf: (key) => this.#idOf(plain.idOf(key)),
+      idOf: (key) => (this.#comparesBytes ? plain.idOf(key) : this.#idOf(plain.idOf(key))),
       keyOf: (spelling) => note(plain.keyOf(spelling), spelling),
       spelling: { of: (key, id) => (id === undefined ? plain.idOf(key) : (SpelledKey.get(key) ?? id)), idOf: this.#idOf, note },
     };
@@ -105,18 +122,17 @@ export class TopicKeys {
 
   readonly #idOf = (spelling: string): string => {
     if (!this.#comparesBytes) return this.#templates.canonical(spelling);
-    if (this.#onMismatch !== undefined && isContainer(spelling)) this.#compare(spelling);
+    this.#checkSpelling(spelling);
     return spelling;
   };
 
-  #compare(spelling: string): void {
-    if (this.#templates.knows(spelling)) return;
-    const shape = withValues(spelling, () => '0');
-    const canonical = this.#templates.canonical(shape);
-    const known = this.#shapes.get(canonical);
-    if (known === undefined && this.#shapes.size < MAX_SHAPES) this.#shapes.set(canonical, shape);
-    if (known === undefined || known === shape) return;
-    this.#onMismatch?.(known, shape);
-    this.#onMismatch = undefined;
+  /** Notes the form in which a feature of keys is written. Throws if it has been seen in another form. */
+  #noteForm(feature: string, form: string): void {
+    const known = this.#forms.get(feature);
+    if (known === undefined && this.#forms.size < MAX_FORMS) this.#forms.set(feature, form);
+    if (known === undefined || known === form) return;
+    throw invalid(
+      `JSON keys are written both as ${known} and as ${form}, but this state compares them by their bytes, so equal keys would miss each other. Compute it again: run flotilla streams reset, or in SQL create the query anew.`,
+    );
   }
 }

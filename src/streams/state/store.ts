@@ -199,6 +199,11 @@ export class Section<Value> {
   }
 }
 
+/** Returns the key under which a store keeps a counter. */
+export function counterKeyOf(name: string): string {
+  return `#${name}`;
+}
+
 function loggedCharsOf(id: string, text: string | null): number {
   return text === null ? 0 : id.length + text.length;
 }
@@ -252,7 +257,7 @@ export class Store {
   }
 
   counter(name: string, initial = 0): Counter {
-    const key = `#${name}`;
+    const key = counterKeyOf(name);
     const known = this.#counters.get(key);
     if (known !== undefined) return known;
     const value = Number(this.#shared.committed.get(key) ?? initial);

@@ -48,8 +48,18 @@ export class TimeQueue {
     this.#earliest = Math.min(this.#earliest, time);
   }
 
+  has(time: number, tag: string): boolean {
+    return this.#trees.get(this.#name, timeText(time) + tag) !== undefined;
+  }
+
   delete(time: number, tag: string): void {
     this.#trees.delete(this.#name, timeText(time) + tag);
+  }
+
+  /** Returns the first entry, without removing it. */
+  first(): DueEntry | undefined {
+    const [first] = this.#trees.range(this.#name, ALL, 1);
+    return first && { time: timeAt(first[0], 0), tag: first[0].slice(TIME_CHARS), value: first[1] };
   }
 
   /** Removes and returns the first entry, if its time is at most `now`. */

@@ -190,10 +190,25 @@ export class Trees {
     } else {
       const child = this.#child(page, at);
       this.#remove(child, key, this.#pages, page.values[at] as string);
-      if (child.keys.length > 0) return;
+      if (child.keys.length > 0) {
+        // A deleted key must not stay as its page's bound, because it may hold data that was erased.
+        if (page.keys[at] === key) this.#setBound(page, at, at === 0 ? '' : this.#firstKey(child), section, id);
+        return;
+      }
     }
     removeAt(page, at);
     section.set(id, page.keys.length === 0 ? undefined : page);
+  }
+
+  #setBound(branch: Page, at: number, key: string, section: Section<Page>, id: string): void {
+    const number = branch.values[at] as string;
+    removeAt(branch, at);
+    insertAt(branch, at, key, number);
+    section.set(id, branch);
+  }
+
+  #firstKey(page: Page): string {
+    return page.isLeaf ? (page.keys[0] as string) : this.#firstKey(this.#child(page, 0));
   }
 
   #child(branch: Page, at: number): Page {

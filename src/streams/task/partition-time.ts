@@ -1,7 +1,11 @@
 import type { InContext } from '../../base/async-context.ts';
 import type { Item } from '../topology/item.ts';
 import type { Source, SourceRecord } from '../topology/node.ts';
+import type { Input } from '../topology/subtopology.ts';
 import type { TimeBound } from './time-bound.ts';
+
+/** Scales any time to less than half a millisecond. Loaded records so precede all others, and keep their order among each other. */
+const LOADED_SCALE = 2 ** -54;
 
 /**
  * Computes the watermark of a user's partition: the highest event time so far. If several source nodes read the topic with different time
@@ -15,13 +19,21 @@ export class PartitionTime {
   decoded: { readonly record: SourceRecord; readonly source: Source; readonly item: Item | undefined } | undefined;
   readonly #clocks: readonly { readonly source: Source; highest: number }[];
   readonly #partition: number;
+  readonly #loadedEnd: number;
   readonly #needsId: boolean;
   readonly #bound: TimeBound;
   readonly #inContext: InContext;
 
   /** `inContext` runs the user's serdes and the function that reads a record's time. */
-  constructor(sources: readonly Source[], partition: number, needsId: boolean, bound: TimeBound, inContext: InContext = (read) => read()) {
-    this.#clocks = sources.map((source) => ({ source, highest: -1 }));
+  constructor(
+    { decoders, loadedEnds }: Pick<Input, 'decoders' | 'loadedEnds'>,
+    partition: number,
+    needsId: boolean,
+    bound: TimeBound,
+    inContext: InContext = (read) => read(),
+  ) {
+    this.#clocks = decoders.map((source) => ({ source, highest: -1 }));
+    this.#loadedEnd = loadedEnds?.[partition] ?? 0;
     this.#partition = partition;
     this.#needsId = needsId;
     this.#bound = bound;
@@ -40,8 +52,9 @@ export class PartitionTime {
   }
 
   #timeOf(source: Source, record: SourceRecord): number {
-    if (source.isFirst?.(record, this.#partition)) return 0;
-    return source.hasOwnTime === true ? this.#ownTimeOf(source, record) : record.timestamp;
+    const time = source.hasOwnTime === true ? this.#ownTimeOf(source, record) : record.timestamp;
+    const isLoaded = record.offset < this.#loadedEnd || source.isFirst?.(record, this.#partition);
+    return isLoaded ? Math.max(0, time) * LOADED_SCALE : time;
   }
 
   #ownTimeOf(source: Source, record: SourceRecord): number {

@@ -19,6 +19,11 @@ export interface Policies {
   readonly onError: Policy;
   readonly onLate: Policy;
   /**
+   * The steps whose grace the user has not chosen. Nobody has agreed to lose their late records, so these fail with `error`, and `onError`
+   * applies. Only SQL has such steps.
+   */
+  readonly impliedGraces?: { readonly steps: ReadonlySet<string>; readonly error: Error } | undefined;
+  /**
    * Called for each failed record that does not stop the task, and for each record of a table that has no key. It is called even if the
    * transaction is later aborted.
    */
@@ -99,6 +104,18 @@ export class StepFailedError extends FlotillaError implements FailurePlace {
   }
 }
 
+/** Records were deleted before a task read them, and the policy `onError` is `fail`. `code` is OFFSET_OUT_OF_RANGE. */
+export class InputLostError extends FlotillaError {
+  constructor(
+    application: string,
+    lost: { readonly topic: string; readonly partition: number; readonly from: number; readonly to: number },
+  ) {
+    const { topic, partition, from, to } = lost;
+    const advice = `To continue without them, run flotilla group reset ${application} --topic ${topic}/${partition} --to ${to}.`;
+    super('OFFSET_OUT_OF_RANGE', `The offsets ${from} to ${to - 1} of ${topic}-${partition} were deleted before they were read. ${advice}`);
+  }
+}
+
 /** The local disk has failed. `code` is STORAGE_ERROR. */
 export class StateDiskError extends FlotillaError {
   constructor(directory: string, cause: unknown) {
@@ -109,7 +126,7 @@ export class StateDiskError extends FlotillaError {
 
 /** Whether the error is not the record's fault, so that no policy may skip it. */
 export function stopsTask(error: unknown): boolean {
-  if (error instanceof ReplayError) return true;
+  if (error instanceof ReplayError || error instanceof InputLostError) return true;
   if (error instanceof StepFailedError || error instanceof StateDiskError || error instanceof InvariantError) return true;
   return error instanceof FlotillaError && (error.code === 'STREAMS_INVALID_TOPOLOGY' || error.code === 'QUERY_FAILED');
 }

@@ -7,11 +7,12 @@ import type { Compression } from '../../record/types.ts';
 import { WATERMARK_HEADER_BYTES } from '../merge/watermark-header.ts';
 import type { Store } from '../state/store.ts';
 import { ValueGuard } from '../state/value-guard.ts';
-import type { Item } from '../topology/item.ts';
+import { type Item, LATE } from '../topology/item.ts';
+import { historyOf } from '../topology/lookups.ts';
 import type { Node, Operator, Output, Row, RowReader, SourceRecord, Step } from '../topology/node.ts';
 import { partitionOf } from '../topology/partitioners.ts';
 import { type Plan, readerOf } from '../topology/plan.ts';
-import type { PolicyName } from './policy.ts';
+import type { Policies, PolicyName } from './policy.ts';
 import { TimeBound } from './time-bound.ts';
 import { NO_LIMITS, OutputCheck, type TopicLimits } from './topic-limits.ts';
 import { lowestOf, type TaskWatermarks, type Watermark } from './watermarks.ts';
@@ -25,7 +26,10 @@ export const SLICE = 1_000;
 /** What the tasks of one instance share. */
 export interface TaskContext {
   readonly plan: Plan;
+  readonly policies: Policies;
   readonly timeBound: TimeBound;
+  /** See `Step.erasureMs`. Absent in a run in memory. */
+  readonly erasure?: { readonly deadlineMs: number } | undefined;
   readonly environment: Environment;
   /** Runs the user's synchronous functions for one record, in a clean copy of the application's asynchronous context. */
   readonly inContext: InContext;
@@ -57,16 +61,11 @@ export interface StepOwner {
   /** The topic that gets the records of a sink. */
   outputOf(node: Node): string | undefined;
   send(output: Output, watermark?: number): void;
-  warnOfTimeAhead(step: string, timestamp: number): void;
+  countLate(step: string): void;
   wake(): void;
   reject(option: PolicyName, step: string, record: SourceRecord | Item, error: unknown, key: unknown, attempts?: number): void;
   stepOf(node: Node): TaskStep;
 }
-
-const LATE = Object.assign(new RangeError('The record is late. Its window has closed, or it is older than the history.'), {
-  name: 'LateRecord',
-  stack: undefined,
-});
 
 export function limitsOf(topic: string | undefined, { limits }: TaskContext): TopicLimits {
   return limits?.get(topic ?? '') ?? NO_LIMITS;
@@ -91,6 +90,8 @@ export class TaskStep implements Step {
   readonly environment: Environment;
   readonly signal: AbortSignal;
   readonly needsOld: boolean;
+  readonly historyMs: number | undefined;
+  readonly failsWhenLate: boolean;
   readonly usesWatermarks: boolean;
   readonly watermarks: readonly Watermark[];
   readonly followsWatermark: boolean;
@@ -127,7 +128,9 @@ export class TaskStep implements Step {
     this.environment = context.environment;
     this.inCallContext = context.inCallContext;
     this.signal = owner.signal;
-    this.needsOld = needsOld;
+    this.historyMs = historyOf(context.plan.topology.nodes, node);
+    this.needsOld = needsOld || this.historyMs !== undefined;
+    this.failsWhenLate = context.policies.impliedGraces?.steps.has(this.name) ?? false;
     this.usesWatermarks = timing.usesWatermarks;
     this.watermarks = owner.watermarks.before(node);
     this.followsWatermark = own?.followsWatermark ?? false;
@@ -144,7 +147,7 @@ export class TaskStep implements Step {
       this.#orderedTopic !== undefined && context.plan.repartitions.includes(node.sink ?? '') ? WATERMARK_HEADER_BYTES : 0;
     this.#outputCheck = new OutputCheck({ ...limits, maxBytes: limits.maxBytes - headerBytes }, this.environment);
     const maxAheadMs = Math.min(...context.plan.topology.nodes.map(({ sink }) => limitsOf(sink, context).maxAheadMs));
-    this.#writableTimes = new TimeBound(this.environment, maxAheadMs, true);
+    this.#writableTimes = new TimeBound(this.environment, maxAheadMs);
     this.operator = node.create(this);
     owner.watermarks.add(this);
     for (const [input, parent] of node.parents.entries()) owner.stepOf(parent).#next.push({ step: this, input });
@@ -156,6 +159,10 @@ export class TaskStep implements Step {
 
   get origin(): SourceRecord | undefined {
     return this.#owner.origin;
+  }
+
+  get erasureMs(): number {
+    return this.#context.erasure?.deadlineMs ?? Number.POSITIVE_INFINITY;
   }
 
   get watermark(): number {
@@ -171,6 +178,10 @@ export class TaskStep implements Step {
     const watermark = lowestOf(this.watermarks);
     const bound = watermark < 0 ? -1 : Math.max(0, Math.floor(watermark) - this.lagMs);
     return this.followsWatermark || bound < timestamp ? bound : timestamp;
+  }
+
+  isFarAhead(timestamp: number): boolean {
+    return !this.#context.timeBound.allows(timestamp);
   }
 
   /**
@@ -238,11 +249,17 @@ export class TaskStep implements Step {
   }
 
   failed(error: unknown, item: Item, attempts?: number): void {
-    this.#owner.reject('onError', this.name, this.origin ?? item, error, item.key, attempts);
+    if (error === LATE) this.late(item);
+    else this.#owner.reject('onError', this.name, this.origin ?? item, error, item.key, attempts);
   }
 
   late(item: Item): void {
-    this.#owner.reject('onLate', this.name, this.origin ?? item, LATE, item.key);
+    if (this.failsWhenLate) this.failed(this.#context.policies.impliedGraces?.error, item);
+    else this.#owner.reject('onLate', this.name, this.origin ?? item, LATE, item.key);
+  }
+
+  countLate(): void {
+    this.#owner.countLate(this.name);
   }
 
   dropped(): void {
@@ -273,9 +290,6 @@ export class TaskStep implements Step {
   }
 
   #checkTime({ timestamp, kind }: Item): void {
-    const { timeBound } = this.#context;
-    if (timeBound.allows(timestamp) || kind === 'expiry') return;
-    if (timeBound.refuses(timestamp)) throw timeBound.errorOf(timestamp);
-    this.#owner.warnOfTimeAhead(this.name, timestamp);
+    if (this.isFarAhead(timestamp) && kind !== 'expiry') throw this.#context.timeBound.errorOf(timestamp);
   }
 }

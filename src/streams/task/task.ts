@@ -19,23 +19,13 @@ import { buildDeadLetter } from './dead-letter.ts';
 import { KEYLESS_RECORD, PendingLosses } from './losses.ts';
 import { Outputs } from './outputs.ts';
 import { PartitionTime } from './partition-time.ts';
-import {
-  type FailurePlace,
-  keyTextOf,
-  type Policies,
-  type PolicyName,
-  StepFailedError,
-  stopsTask,
-  UnskippableError,
-  withPlace,
-} from './policy.ts';
+import { type FailurePlace, keyTextOf, type PolicyName, StepFailedError, stopsTask, UnskippableError, withPlace } from './policy.ts';
 import { RowOrder } from './row-order.ts';
 import { limitsOf, type StepOwner, type TaskContext, TaskStep } from './step.ts';
 import { TaskWatermarks, type Watermark } from './watermarks.ts';
 
 export interface TaskOptions extends TaskContext {
   readonly application: string;
-  readonly policies: Policies;
   readonly cache: Cache;
   readonly log: ClientLogger;
   committedOf(store: string): CommittedState & { readonly isEmpty: boolean };
@@ -107,7 +97,7 @@ export class Task implements StepOwner {
     this.#outputs = new Outputs(this.#slabs, id.partition);
     this.watermarks = new TaskWatermarks(subtopology, (topic) => id.partition < options.partitionsOf(topic));
     this.partitionTimes = subtopology.inputs.map(
-      ({ decoders }) => new PartitionTime(decoders, id.partition, subtopology.stores.length > 0, options.timeBound, options.inContext),
+      (input) => new PartitionTime(input, id.partition, subtopology.stores.length > 0, options.timeBound, options.inContext),
     );
     this.#input = must(subtopology.inputs[0], 'a sub-topology has an input');
     if (subtopology.nodes.some(({ tables }) => tables !== undefined))
@@ -177,6 +167,17 @@ export class Task implements StepOwner {
   /** When {@link drain} should be called next, on the wall clock. */
   get wakeAtMs(): number {
     return Math.min(...this.#timed.map(({ operator }) => operator.wakeAtMs?.() ?? Number.POSITIVE_INFINITY));
+  }
+
+  /** True while a step holds records that {@link idle} could release. */
+  get waitsForClock(): boolean {
+    return this.#timed.some(({ operator }) => operator.waitsForClock);
+  }
+
+  /** Declares that the task had processed all its input at this time of a monotonic clock. This can make work due. */
+  idle(nowMs: number, quietAfterMs: number): void {
+    if (this.pendingCalls > 0 || this.hasDueWork) return;
+    for (const { operator } of this.#timed) operator.idle?.(nowMs, quietAfterMs);
   }
 
   /** Declares that an input will bring no record with a lower watermark. It takes effect at {@link advanceWatermarks}. */
@@ -275,11 +276,9 @@ export class Task implements StepOwner {
     this.#outputs.add(output, watermark);
   }
 
-  warnOfTimeAhead(step: string, timestamp: number): void {
-    const { application, log } = this.#options;
-    const advice = 'A time far ahead of the clock can make later records late. Set maxTimeAhead, so that it counts as a bad record.';
-    if (this.#mayWarn('timeAhead'))
-      log.warn('streams.time-ahead', { application, ...this.#placeOf(step, this.origin), ...timeFieldsOf(timestamp), advice });
+  countLate(step: string): void {
+    this.counts.late++;
+    this.losses.add('late', this.#placeOf(step, this.origin));
   }
 
   wake(): void {

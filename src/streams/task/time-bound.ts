@@ -7,15 +7,12 @@ export const DEFAULT_MAX_TIME_AHEAD_MS = 3_600_000;
 /** How far an event's time may be ahead of the clock. A time beyond that moves no watermark. */
 export class TimeBound {
   readonly maxAheadMs: number;
-  /** If false, steps still process a record that is too far ahead, and only log a warning. */
-  readonly #isEnforced: boolean;
   readonly #clock: Pick<Clock, 'wallMs'>;
   /** The limit as of the last read of the clock. Most times are below it, and need no new read. */
   #latest = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, 'wallMs'>, maxAheadMs: number, isEnforced: boolean) {
+  constructor(clock: Pick<Clock, 'wallMs'>, maxAheadMs: number) {
     this.maxAheadMs = maxAheadMs;
-    this.#isEnforced = isEnforced;
     this.#clock = clock;
   }
 
@@ -23,14 +20,6 @@ export class TimeBound {
     if (time <= this.#latest) return true;
     this.#latest = Math.min(this.#clock.wallMs() + this.maxAheadMs, MAX_TIME_MS);
     return time <= this.#latest;
-  }
-
-  /**
-   * For a time that {@link allows} has rejected, returns true if the record must fail, and false if it only causes a warning. A time beyond
-   * the range of dates always fails, since no window can contain it.
-   */
-  refuses(time: number): boolean {
-    return this.#isEnforced || time > MAX_TIME_MS;
   }
 
   errorOf(time: number): Error {

@@ -11,10 +11,10 @@ import type { Input, Subtopology } from './subtopology.ts';
 const NO_INDEX = -1;
 
 /** Builds a *copier*: a sub-topology that copies a user's topic to one in which each key is in the partition of its state. */
-export function buildCopier({ topic, decoders, registryTopic }: Input, partitions: number, to: string): Subtopology {
+export function buildCopier({ topic, decoders, registryTopic, loadedEnds }: Input, partitions: number, to: string): Subtopology {
   const timed = decoders.some(({ hasOwnTime, isFirst }) => hasOwnTime || isFirst !== undefined) ? { decoders, registryTopic } : {};
   const mover = buildMover(topic, partitions, to, undefined);
-  return { ...mover, inputs: mover.inputs.map((input) => ({ ...input, ...timed })) };
+  return { ...mover, inputs: mover.inputs.map((input) => ({ ...input, ...timed, loadedEnds })) };
 }
 
 /**

@@ -32,6 +32,12 @@ export interface Item {
 
 export const NO_HEADERS: readonly RecordHeader[] = [];
 
+/** The error of a late item. If an operator throws it, the policy `onLate` applies instead of `onError`. */
+export const LATE = Object.assign(new RangeError('The record is late. Its window has closed, or it is older than the history.'), {
+  name: 'LateRecord',
+  stack: undefined,
+});
+
 /** Creates an item. All items are created here, so that V8 sees one object shape and the steps stay fast. Undefined becomes null. */
 export function itemOf(
   key: unknown,

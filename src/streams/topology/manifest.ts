@@ -34,6 +34,7 @@ export function buildManifest(plan: Plan, revision?: number, stored?: Manifest):
     })),
     stages: timing.stages,
     feedback: repartitions.filter((topic) => timing.ofTopic(topic).isFeedback),
+    loaded: plan.loaded,
     steps: topology.nodes.map(({ kind, name, parents, tables, source, sink, global }) => ({
       kind,
       name,

@@ -50,7 +50,10 @@ export interface Row {
   credit?: number | undefined;
 }
 
-/** Looks up a row of a table. A versioned table returns the version that was valid at `asOf`, and others ignore it. */
+/**
+ * Looks up a row of a table. A table that keeps versions returns the one that was valid at `asOf`, and others ignore it.
+ * @throws LATE if that version has been forgotten
+ */
 export type RowReader = (id: string, key: unknown, asOf?: number) => Row | undefined;
 
 /** What a node does in one task. */
@@ -72,6 +75,10 @@ export interface Operator {
   dueAt?(): number;
   /** The time on the wall clock before which no more work becomes due. */
   wakeAtMs?(): number;
+  /** True while the operator holds records that {@link idle} could release. */
+  readonly waitsForClock?: boolean;
+  /** Tells the operator that its task had processed all its input at this time of a monotonic clock. See the option `quietAfter`. */
+  idle?(nowMs: number, quietAfterMs: number): void;
   /** Passes on what the operator has collected in memory. The task calls it before each commit, for parents before their children. */
   flush?(): void;
   readonly calls?: AsyncCalls;
@@ -114,15 +121,23 @@ export interface Step {
   readonly guard: ValueGuard;
   /** True if a later step reads the old values of rows, or keeps the values that it gets. They must then not change in place. */
   readonly needsOld: boolean;
+  /** How long the step must keep the earlier versions of its rows for lookups. Undefined if none reads them. */
+  readonly historyMs: number | undefined;
+  /** How soon a replaced or deleted value must leave the state, by the clock. It may change, and is infinite if no topic says. */
+  readonly erasureMs: number;
+  /** True if a late record counts as a failed one here. See `Policies.impliedGraces`. */
+  readonly failsWhenLate: boolean;
   /** The input record that is being processed. Undefined during work that time has made due, such as closing windows. */
   readonly origin: SourceRecord | undefined;
-  /** False if every topic has one partition. Stream time, and so the results, are then the same as in Kafka Streams. */
+  /** False if the plan needs no watermarks. Stream time is then the same as in Kafka Streams. */
   readonly usesWatermarks: boolean;
   /** The watermark of the items that the step receives now, and of those that it forwards. The two differ only in an async step. */
   readonly watermark: number;
   readonly outputWatermark: number;
   /** Returns the stream time to which an item with this timestamp advances the step. The watermark may limit it. */
   timeAt(timestamp: number): number;
+  /** Returns whether a time is further ahead of the clock than `maxTimeAhead` allows. */
+  isFarAhead(timestamp: number): boolean;
   /** Passes an item to the following steps. It throws only if the task must stop. */
   forward(item: Item): void;
   /** Returns the later of a record's timestamp and a row's. The row's is ignored if an output topic would refuse it. */
@@ -144,6 +159,8 @@ export interface Step {
   failed(error: unknown, item: Item, attempts?: number): void;
   /** Reports a late item, and applies the `onLate` policy. It throws if that policy is `fail`. */
   late(item: Item): void;
+  /** Counts an item as late, although the step still processes it. No policy applies. */
+  countLate(): void;
   /** Counts a record that is dropped because its key or value is null. */
   dropped(): void;
   readerOf(table: Node): RowReader;
@@ -213,6 +230,8 @@ export interface NodeSpec {
   readonly parents: readonly Node[];
   /** The tables that the node looks up, but whose changes it does not receive. They run in the same task. */
   readonly tables?: readonly Node[];
+  /** Set if the node looks up the rows of its records' times: how long `tables` must keep the earlier versions of their rows. */
+  readonly historyMs?: number | undefined;
   /** The name of the global table that the node reads. */
   readonly global?: string;
   /**

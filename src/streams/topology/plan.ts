@@ -3,6 +3,7 @@ import { must } from '../../base/assert.ts';
 import { type Manifest, type PartitionerName, streamsNames } from '../../contracts/streams-state.ts';
 import { componentsOf } from './components.ts';
 import { buildCopier, buildSorter } from './copies.ts';
+import { loadableTopicsOf } from './lookups.ts';
 import type { Loader, Node, Source, Topology } from './node.ts';
 import { invalid } from './quantities.ts';
 import type { Input, PlannedStore, Subtopology, SubtopologyGraph } from './subtopology.ts';
@@ -12,6 +13,8 @@ import { Timing, type TimingOptions } from './timing.ts';
 export interface Plan extends SubtopologyGraph {
   readonly topology: Topology;
   readonly timing: Timing;
+  /** See `Manifest.loaded`. */
+  readonly loaded: Manifest['loaded'];
 }
 
 export interface TaskId {
@@ -35,6 +38,8 @@ export interface PlanOptions extends TimingOptions {
    * records through an extra topic.
    */
   readonly misplaced?: ReadonlySet<string> | undefined;
+  /** The end offsets of the tables that the application begins to read now. See `Manifest.loaded`. */
+  readonly loaded?: Manifest['loaded'];
   /** The sampled partitioner of each store, by name. It is used only if the manifest has none. Default: murmur2. */
   readonly partitioners?: ReadonlyMap<string, PartitionerName> | undefined;
 }
@@ -98,6 +103,7 @@ class Planner {
   readonly #subtopologies: Subtopology[] = [];
   readonly #partitions = new Map<string, number>();
   readonly #repartitions: string[];
+  readonly #loaded: ReadonlyMap<string, readonly number[]>;
 
   constructor(topology: Topology, options: PlanOptions) {
     const { nodes } = topology;
@@ -106,12 +112,16 @@ class Planner {
     this.#options = options;
     this.#groups = componentsOf(nodes, (node) => [...node.parents, ...(node.tables ?? []), ...sharingTopic(node)]);
     this.#repartitions = [...topology.repartitions.keys()];
+    const loadable = loadableTopicsOf(topology);
+    const loaded = Object.entries({ ...options.stored?.loaded, ...options.loaded });
+    this.#loaded = new Map(loaded.filter(([topic]) => loadable.includes(topic)));
   }
 
   plan(): Plan {
     for (const nodes of this.#groups) this.#add(nodes);
     const cut = { subtopologies: this.#subtopologies, partitions: this.#partitions, repartitions: this.#repartitions };
-    return { ...cut, topology: this.#topology, timing: new Timing(cut, this.#options) };
+    const loaded = this.#loaded.size === 0 ? undefined : Object.fromEntries(this.#loaded);
+    return { ...cut, topology: this.#topology, loaded, timing: new Timing(cut, this.#options) };
   }
 
   #add(nodes: readonly Node[]): void {
@@ -141,7 +151,14 @@ class Planner {
     const hasState = nodes.some(({ layout }) => layout !== undefined);
     const sources = nodes.filter(({ source }) => source?.topic === topic);
     const decoders = sources.flatMap(({ source }) => source ?? []);
-    const input = { topic, sources, decoders, registryTopic: decoders[0]?.registryTopic, isKeyed: false };
+    const input = {
+      topic,
+      sources,
+      decoders,
+      registryTopic: decoders[0]?.registryTopic,
+      isKeyed: false,
+      loadedEnds: this.#loaded.get(topic),
+    };
     const widthOf = (own: string) => (hasState ? width : (repartitions.get(own) ?? this.#storedWidth(own) ?? width));
     if (repartitions.has(topic)) {
       this.#partitions.set(topic, widthOf(topic));
@@ -155,7 +172,8 @@ class Planner {
     this.#subtopologies.push(buildCopier(input, count, copy));
     this.#partitions.set(copy, widthOf(copy));
     this.#repartitions.push(copy);
-    return { ...input, topic: copy, copyOf: topic, registryTopic: input.registryTopic && { ...input.registryTopic, name: copy } };
+    const registryTopic = input.registryTopic && { ...input.registryTopic, name: copy };
+    return { ...input, topic: copy, copyOf: topic, registryTopic, loadedEnds: undefined };
   }
 
   /**

@@ -17,6 +17,8 @@ export interface Input {
   readonly decoders: readonly Source[];
   /** True if this is a user's topic whose keys reach a store unchanged. Each key must then be in the partition of its state. */
   readonly isKeyed: boolean;
+  /** Set for a table that is loaded before the streams that look it up: the offset in each partition at which the loading ends. */
+  readonly loadedEnds?: readonly number[] | undefined;
   /** Set if the input is a repartitioned copy of a user's topic: the name of that topic. */
   readonly copyOf?: string;
 }

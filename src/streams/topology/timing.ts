@@ -73,11 +73,13 @@ export interface TimingOptions {
   readonly delays?: ReadonlyMap<string, number> | undefined;
   /** True if the partitions of a topic are merged before they reach the tasks. */
   readonly isMerged?: boolean | undefined;
+  /** True if a plan with one partition in every topic has Kafka's stream time, even where that makes the results of a step late. */
+  readonly keepsKafkaTime?: boolean | undefined;
 }
 
 /** The event-time properties of a plan's inputs and steps. It is immutable, and most results are computed on demand and cached. */
 export class Timing {
-  /** False if every topic has one partition. Steps then have Kafka's stream time. */
+  /** False if every topic has one partition, and nothing delays the records of a window or a join. Steps then have Kafka's stream time. */
   readonly usesWatermarks: boolean;
   readonly #subtopologies: readonly Subtopology[];
   readonly #delays: TimingOptions['delays'];
@@ -87,8 +89,7 @@ export class Timing {
   readonly #writers = new Map<string, RepartitionWriter>();
   readonly #domains: readonly (readonly Node[])[];
 
-  constructor({ subtopologies, repartitions, partitions }: SubtopologyGraph, { delays, isMerged = false }: TimingOptions) {
-    this.usesWatermarks = isMerged || [...partitions.values()].some((count) => count > 1);
+  constructor({ subtopologies, repartitions, partitions }: SubtopologyGraph, { delays, isMerged = false, keepsKafkaTime }: TimingOptions) {
     this.#subtopologies = subtopologies;
     this.#delays = delays;
     this.#nodes = subtopologies.flatMap(({ nodes }) => nodes);
@@ -100,6 +101,8 @@ export class Timing {
         if (repartitions.includes(topic)) this.#writers.set(topic, { subtopology, node, inputs, tasks });
       }
     }
+    const hasDelays = !keepsKafkaTime && this.#nodes.some((node) => node.time?.canBeLate && this.#isDelayed(node));
+    this.usesWatermarks = isMerged || hasDelays || [...partitions.values()].some((count) => count > 1);
     const linksOf = (node: Node) => [
       ...(this.#risk(node) > Risk.NONE ? this.#before(node) : []),
       ...(this.#inputs.get(node)?.sources ?? []),
@@ -215,6 +218,13 @@ export class Timing {
   readonly #isRetimed = byIdentity((node: Node): boolean =>
     this.#before(node).some((parent) => parent.time?.setsTimestamps === true || this.#isRetimed(parent)),
   );
+
+  /** Whether records can reach the node after later ones: by way of a step that delays them, an async call, or a loop. */
+  readonly #isDelayed = byIdentity((node: Node): boolean => {
+    const input = this.#inputs.get(node);
+    if (this.delayBefore(node) > 0 || (input !== undefined && this.#dependsOn(input.topic, input, new Set()))) return true;
+    return this.#before(node).some((parent) => parent.isAsync === true || this.#isDelayed(parent));
+  });
 
   readonly #isHeld = byIdentity((node: Node): boolean =>
     this.#before(node).some((parent) => this.ofStep(parent)?.followsWatermark === true || this.#isHeld(parent)),

@@ -49,7 +49,7 @@ it.each([
     // The last partition stays empty.
     await Promise.all(events.map(({ shop, amount, timestamp }) => send({ shop, amount }, timestamp, random.below(3))));
     const select = (timeZone = zone) => `SELECT shop, WINDOWSTART AS since, WINDOWEND AS until, SUM(amount) AS total
-      FROM sales WINDOW TUMBLING (SIZE 1 ${unit}, TIME ZONE '${timeZone}', RETENTION 2 YEARS) GROUP BY shop`;
+      FROM sales WINDOW TUMBLING (SIZE 1 ${unit}, TIME ZONE '${timeZone}', RETENTION 2 YEARS, GRACE PERIOD 0 SECONDS) GROUP BY shop`;
     expect(sorted(await workers.rows(`${select()};`))).toEqual(batch);
 
     await send({ shop: 'closing', amount: 0 }, last, 0);
@@ -76,11 +76,11 @@ it.each([
 
 it("keeps a month's results in their topic, and tells a push query of late rows", () =>
   withWorkers(1, async (workers, cluster) => {
-    const select = 'SELECT COUNT(*) AS n FROM s WINDOW TUMBLING (SIZE 1 MONTH)';
+    const select = 'SELECT COUNT(*) AS n FROM s WINDOW TUMBLING (SIZE 1 MONTH, GRACE PERIOD 1 DAY)';
     await workers.run(`CREATE STREAM s (v INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON', PARTITIONS=1, RETENTION_MS=-1);
       INSERT INTO s (ROWTIME, v) VALUES (${400 * DAY_MS}, 1), (0, 2), (${400 * DAY_MS}, 3); CREATE TABLE months AS ${select};`);
-    expect((await (await cluster.client()).admin.describeTopic('MONTHS')).configs['retention.ms']).toBe(String(63 * DAY_MS));
+    expect((await (await cluster.client()).admin.describeTopic('MONTHS')).configs['retention.ms']).toBe(String(36_532 * DAY_MS));
     const push = await workers.open(`${select} EMIT CHANGES LIMIT 2;`, { settings: EARLIEST });
     expect(await rowsOf(push)).toEqual([[1], [2]]);
-    expect(push.failures()).toEqual({ count: 1, first: expect.stringContaining('GRACE PERIOD') });
+    expect(push.failures()).toEqual({ count: 1, first: expect.stringContaining('windows had closed') });
   }));

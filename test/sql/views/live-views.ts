@@ -125,7 +125,7 @@ class ViewTask {
         application: topology.application,
         plan,
         policies,
-        timeBound: new TimeBound(environment, Number.POSITIVE_INFINITY, true),
+        timeBound: new TimeBound(environment, Number.POSITIVE_INFINITY),
         partitionsOf,
         environment,
         inContext,

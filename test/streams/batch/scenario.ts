@@ -29,30 +29,22 @@ const CLOSING = 1_000_000;
 const KEYS = Array.from({ length: 8 }, (_, at) => `k${at}`);
 const textsOf = (rows: readonly Row[]) => rows.map(({ key, value, timestamp }) => `${timestamp} ${key.split(' ')[0]} ${value}`).sort();
 
-/** With one partition, steps have Kafka's stream time. A grace must then cover the delays of earlier steps, and the last millisecond. */
+/** With one partition, a grace must also cover the last millisecond. */
 function drawSteps(random: SeededRandom, disorder: number, isSingle: boolean, wait: (ms: number) => Promise<unknown>): Step[] {
   const steps: Step[] = [];
-  const draw = (): Draw => {
-    const delays = steps.reduce((total, { delay = 0 }) => total + delay, 1);
-    return { random, name: `s${steps.length}`, grace: disorder + (isSingle ? delays : 0) };
-  };
-  const isInOrder = () => disorder === 0 && steps.every(({ delay, text }) => !delay && text !== 'mapAsync' && !text.includes('events'));
+  const draw = (): Draw => ({ random, name: `s${steps.length}`, grace: disorder + (isSingle ? 1 : 0) });
   const choices = [
     filter,
     rekey,
     rekey,
     repartition,
     merge,
-    (own: Draw) => lookUp(own, !isInOrder()),
+    lookUp,
     (own: Draw) => join(own, 'join'),
-    ...(isSingle
-      ? []
-      : [
-          (own: Draw) => sum(own, 'final'),
-          (own: Draw) => call(own, wait),
-          (own: Draw) => join(own, random.pick(['leftJoin', 'outerJoin'] as const)),
-          (own: Draw) => join(own, 'join', 'events'),
-        ]),
+    (own: Draw) => sum(own, 'final'),
+    (own: Draw) => call(own, wait),
+    (own: Draw) => join(own, random.pick(['leftJoin', 'outerJoin'] as const)),
+    (own: Draw) => join(own, 'join', 'events'),
   ];
   for (let count = random.below(4); count > 0; count--) steps.push(random.pick(choices)(draw()));
   steps.push(random.chance(0.2) ? join(draw(), 'join') : sum(draw(), random.pick(['final', 'updates'] as const)));
@@ -76,7 +68,9 @@ export function drawScenario(random: SeededRandom, length: number, wait: (ms: nu
   const partitioners = new Map(topics.map((topic) => [topic, drawPartitioner(random, topic, partitions[topic]!)]));
   const sent = (topic: string, row: Row): Sent => ({ ...row, topic, partition: partitioners.get(topic)!(row.key) });
   const keys = KEYS.slice(0, random.pick([2, 5, 8]));
-  const real: Sent[] = [];
+  // Each key has a row from the start, because a record that is older than its row finds that row only in a backlog.
+  const firstRows = (topic: string) => KEYS.map((key) => sent(topic, { key, value: 0, timestamp: 1 }));
+  const real = topics.filter((topic) => topic.endsWith('table')).flatMap(firstRows);
   for (let now = START; real.length < length; now += random.pick([0, 10, 10, 20])) {
     const topic = random.pick(['events', ...topics]);
     const isTable = topic.endsWith('table');

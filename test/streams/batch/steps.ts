@@ -18,8 +18,6 @@ export interface Step {
   readonly text: string;
   /** The topic that it reads besides its input. */
   readonly reads?: string;
-  /** How far it can leave a timestamp behind. */
-  readonly delay?: number;
   stream(input: Numbers, from: Sources): Numbers;
   batch(rows: readonly Row[], topics: Tables): Row[];
 }
@@ -70,10 +68,10 @@ export function merge({ name }: Draw): Step {
   };
 }
 
-/** A record gets the row of its time. Without a history, that holds only for records that are in order. */
-export function lookUp({ name, random }: Draw, isVersioned: boolean): Step {
+/** A record gets the row of its time. */
+export function lookUp({ name, random }: Draw): Step {
   const reads = `${name}-table`;
-  const options = { repartition: random.chance(0.3), history: isVersioned ? '1d' : undefined };
+  const options = { repartition: random.chance(0.3), history: random.chance(0.3) ? '1d' : undefined };
   return {
     text: `look up ${JSON.stringify(options)}`,
     reads,
@@ -95,7 +93,6 @@ export function join({ name, random, grace }: Draw, kind: 'join' | 'leftJoin' | 
   return {
     text: `${kind} ${reads} ${JSON.stringify(within)}`,
     reads,
-    delay: kind === 'join' ? 0 : 42 + grace,
     stream: (input, from) => input[kind as 'outerJoin'](name, from.stream(topicOf(reads)), paired, { within, grace }),
     batch(rows, { [reads]: others = [] }) {
       const pairs = rows.flatMap((a) =>
@@ -136,12 +133,12 @@ function windowsOf({ random, grace }: Draw) {
     { windows: sliding(size, { grace }), split: slid },
     { windows: session(size, { grace }), split: sessions },
   ];
-  return { ...random.pick(kinds), size };
+  return random.pick(kinds);
 }
 
 /** With `updates`, each result has its window in its key, and -1 deletes it. So it must be the last step. */
 export function sum(draw: Draw, emit: 'final' | 'updates'): Step {
-  const { windows, split, size } = windowsOf(draw);
+  const { windows, split } = windowsOf(draw);
   const totalOf = (rows: readonly Row[]): Row => ({
     key: rows[0]!.key,
     value: rows.reduce((total, { value }) => total + value, 0),
@@ -149,7 +146,6 @@ export function sum(draw: Draw, emit: 'final' | 'updates'): Step {
   });
   return {
     text: `${emit} sum in ${JSON.stringify(windows)}`,
-    delay: size + draw.grace + 1,
     stream: (input) =>
       input
         .groupByKey()

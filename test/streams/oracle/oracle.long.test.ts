@@ -109,16 +109,24 @@ const isUnmatched = (output: string) => output.includes('null');
 
 /**
  * Kafka sends many unmatched records later than they are due. A very late record can match one meanwhile, and then Kafka never sends it.
- * So each of Kafka's must be among ours so far, and each of our others must have found a partner afterwards.
+ * So each of Kafka's must be among ours so far, and each of our others must have found a partner afterwards. The exception is a record that
+ * Kafka sends as it arrives, because its window has ended. We let that one wait during the grace.
  */
-function expectEarlierUnmatched(mine: readonly string[][], theirs: readonly string[][]): void {
+function expectEarlierUnmatched(inputs: readonly Input[], mine: readonly string[][], theirs: readonly string[][]): void {
+  const recordOf = (output: string) => output.split(' ')[1]!.replace(/&?null&?/, '');
   const waiting = new Map<string, number>();
+  const sentOnArrival = new Set<string>();
   for (const [at, caused] of mine.entries()) {
-    for (const output of caused.filter(isUnmatched)) waiting.set(output, at);
-    for (const output of theirs[at]!.filter(isUnmatched)) expect(waiting.delete(output), `${output} at record ${at}`).toBe(true);
+    const { value, timestamp } = inputs[at]!;
+    for (const output of caused.filter(isUnmatched)) if (!sentOnArrival.delete(output)) waiting.set(output, at);
+    for (const output of theirs[at]!.filter(isUnmatched)) {
+      if (waiting.delete(output)) continue;
+      expect([recordOf(output), output.split(' ')[2]], `${output} at record ${at}`).toEqual([value, String(timestamp)]);
+      sentOnArrival.add(output);
+    }
   }
   for (const [output, at] of waiting) {
-    const value = output.split(' ')[1]!.replace(/&?null&?/, '');
+    const value = recordOf(output);
     const matches = mine
       .slice(at)
       .flat()
@@ -139,7 +147,7 @@ test.each(runs)('$name gives what Kafka Streams gives (seed $seed)', (run) => {
   if (allows.includes('needless deletes')) theirs = withoutNeedlessDeletes(theirs);
   // Kafka sends an update twice if one record's left window is another's right window.
   if (allows.includes('repeats')) theirs = theirs.map((caused) => [...new Set(caused)]);
-  if (allows.includes('earlier unmatched')) expectEarlierUnmatched(mine, theirs);
+  if (allows.includes('earlier unmatched')) expectEarlierUnmatched(run.inputs, mine, theirs);
   [mine, theirs] = [mine, theirs].map((outputs) =>
     outputs.map((caused) => {
       const compared = caused

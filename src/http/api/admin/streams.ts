@@ -30,6 +30,7 @@ const topology = v.object({
   ),
   stages: s.noted(v.optional(v.array(v.array(v.string()))), 'The topics that it reads. Each stage is computed from earlier ones.'),
   feedback: s.noted(v.optional(v.array(v.string())), 'The topics that lead back to a sub-topology before their writer.'),
+  loaded: s.noted(v.optional(v.record(v.string(), v.array(v.number()))), 'The offsets up to which tables are read before the streams.'),
   steps: v.array(
     v.object({
       kind: v.string(),

@@ -62,7 +62,10 @@ export function planGroups(
     width: scope.width + (sets ? 1 : 0),
     aggregates: scope.aggregates.map(({ call, node }) => ({ call, isDistinct: node.isDistinct })),
     // A pull query reads all rows at once, so it needs no grace period and no retention.
-    window: clause && { ...planWindow({ ...clause, retentionMs: undefined }, false, false), time: timeOf(from, dialect, 'WINDOW', clause) },
+    window: clause && {
+      ...planWindow({ ...clause, retentionMs: undefined }, dialect, { isFinal: false, isKept: false }),
+      time: timeOf(from, dialect, 'WINDOW', clause),
+    },
   };
   const output = withReplace(scope, (node) => {
     if (node.kind === 'call' && node.name === 'GROUPING' && !dialect.functions.has(node.name)) return checkGrouping(node, scope, step);

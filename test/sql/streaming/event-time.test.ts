@@ -1,0 +1,47 @@
+/** The defaults of joins and windows, for rows that come out of order. */
+import { expect, it } from 'vitest';
+import { type Input, outcome, results, SHOP } from './run.ts';
+
+const HOUR = 3_600_000;
+const DEFAULT = `SET 'flotilla.sql.dialect' = 'postgresql'; ${SHOP}`;
+const KSQLDB = `SET 'flotilla.sql.dialect' = 'ksqldb'; ${SHOP}`;
+const order = (id: number, time: number): Input => ['orders', id, { customer: 'ada', amount: 1 }, time];
+const payment = (id: number, time: number): Input => ['payments', id, { amount: 30 }, time];
+const paid = (within: string, kind = 'LEFT') =>
+  `CREATE STREAM out AS SELECT o.id, p.amount AS paid FROM orders o ${kind} JOIN payments p WITHIN ${within} ON o.id = p.id;`;
+const counts = (window: string, emit = '') =>
+  `CREATE TABLE out AS SELECT customer, COUNT(*) AS n FROM orders WINDOW ${window} GROUP BY customer ${emit};`;
+
+it('a left join reports a row as unmatched only after its window', async () => {
+  const inputs = [order(1, 0), order(2, 0), payment(9, HOUR + 5_000), payment(1, HOUR), payment(9, HOUR + 11_000)];
+  expect(await results(DEFAULT + paid('1 HOUR'), inputs)).toEqual([
+    [1, { PAID: 30 }],
+    [2, { PAID: null }],
+  ]);
+  expect(await results(KSQLDB + paid('1 HOUR'), inputs)).toHaveLength(3);
+});
+
+it('a join and a window of a day or more have a grace', async () => {
+  const inputs = [order(1, 0), order(2, 60 * HOUR), payment(2, 60 * HOUR), payment(1, 40 * HOUR)];
+  expect(await results(DEFAULT + paid('2 DAYS', 'INNER'), inputs)).toHaveLength(2);
+  const daily = await results(DEFAULT + counts('TUMBLING (SIZE 1 DAY)'), [order(1, 1), order(2, 47 * HOUR), order(3, 2)]);
+  expect(daily.at(-1)).toEqual(['ada', { N: 2 }]);
+});
+
+it('EMIT FINAL needs a grace', async () => {
+  const final = counts('TUMBLING (SIZE 1 MINUTE)', 'EMIT FINAL');
+  expect((await outcome(DEFAULT + final)).error).toMatch(/Add a grace to WINDOW/);
+  expect((await outcome(KSQLDB + final)).error).toBeUndefined();
+});
+
+it("a late row joins the table's row of its own time", async () => {
+  const join =
+    "CREATE STREAM out AS SELECT name, id, city FROM orders JOIN (SELECT * FROM customers WHERE city <> '') c ON customer = name;";
+  const moves = (city: string, time: number): Input => ['customers', 'ada', { city }, time];
+  const inputs = [moves('Oslo', 10), moves('Rome', 20), order(1, 25), order(2, 15)];
+  const citiesOf = async (start: string) => (await results(start + join, inputs)).map(([, row]) => (row as { CITY: string }).CITY);
+  expect([await citiesOf(DEFAULT), await citiesOf(KSQLDB)]).toEqual([
+    ['Rome', 'Oslo'],
+    ['Rome', 'Rome'],
+  ]);
+});
