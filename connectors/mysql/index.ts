@@ -2,6 +2,7 @@
 import { defineSource } from 'flotilla/connect';
 import { isSnapshotPartition, signalProblem, snapshotOffsetProblem } from '../common/debezium/incremental/keys.ts';
 import { withRevision } from '../common/debezium/resync/corrections.ts';
+import { describeChangeEvent } from '../common/debezium/row-kinds.ts';
 import { isTopicPartition, topicOffsetProblem, withTopicNames } from '../common/debezium/topic-names.ts';
 import { capture } from './capture.ts';
 import { checkConfig, SETTINGS, takesSnapshots } from './config.ts';
@@ -25,6 +26,7 @@ function define(connector: Flavor, product: string, className: string) {
     claims: ({ 'snapshot.mode': mode, 'database.server.id': id, 'database.hostname': host, 'database.port': port }) =>
       mode === 'initial_only' || id === undefined ? [] : [{ key: 'database.server.id', what: `the server id ${id} at ${host}:${port}` }],
     read: (context) => withTopicNames(context, (topics) => withRevision(context, capture(context, connector, topics))),
+    describeRow: describeChangeEvent,
     checkSignal: signalProblem,
     checkOffset(partition, offset, { 'topic.prefix': server }) {
       if (isSnapshotPartition(partition, server)) return snapshotOffsetProblem(offset);

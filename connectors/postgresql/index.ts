@@ -2,6 +2,7 @@
 import { defineSource } from 'flotilla/connect';
 import { isSnapshotPartition, signalProblem, snapshotOffsetProblem } from '../common/debezium/incremental/keys.ts';
 import { withRevision } from '../common/debezium/resync/corrections.ts';
+import { describeChangeEvent } from '../common/debezium/row-kinds.ts';
 import { isTopicPartition, topicOffsetProblem, withTopicNames } from '../common/debezium/topic-names.ts';
 import { capture } from './capture.ts';
 import { checkConfig, SETTINGS } from './config.ts';
@@ -23,6 +24,7 @@ export const postgresqlChanges = defineSource({
   claims: ({ 'snapshot.mode': mode, 'slot.name': slot, 'database.hostname': host, 'database.port': port }) =>
     mode === 'initial_only' ? [] : [{ key: 'slot.name', what: `the replication slot ${slot} at ${host}:${port}` }],
   read: (context) => withTopicNames(context, (topics) => withRevision(context, capture(context, topics))),
+  describeRow: describeChangeEvent,
   checkSignal: signalProblem,
   checkOffset(partition, offset, { 'topic.prefix': server }) {
     if (isSnapshotPartition(partition, server)) return snapshotOffsetProblem(offset);

@@ -38,7 +38,7 @@ export function chooseTable<Table>(captured: readonly Table[], nameOf: (table: T
 
 /** Returns the topics that the connector has assigned. It stores no new assignment. */
 export function storedTopicNames(context: SourceTableContext<RecordConfig>): TopicNames {
-  return new TopicNames({ ...context, destination: undefined });
+  return new TopicNames({ ...context, destination: undefined, resyncs: undefined });
 }
 
 /**

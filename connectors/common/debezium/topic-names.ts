@@ -16,7 +16,7 @@ import { fetchFirstValues } from './topic-contents.ts';
 /** The parts of a task's context that are needed to name topics. */
 type NamingContext = Pick<
   SourceContext<Pick<RecordConfig, 'topic.prefix' | 'topic.delimiter'>>,
-  'config' | 'offsets' | 'destination' | 'log'
+  'config' | 'offsets' | 'destination' | 'resyncs' | 'log'
 >;
 
 /** Why the tables that {@link TopicNames.reserve} returns are stale. */
@@ -94,6 +94,7 @@ export class TopicNames {
       if (rivals.length > 1 || this.#taken.has(name)) mixed.push(...(await this.#settle(rivals, this.#taken.has(name))));
       else for (const table of rivals) this.topicOf(table);
     }
+    await this.#context.resyncs?.expectTables(tables.map((table) => this.topicOf(table)));
     return mixed;
   }
 

@@ -9,6 +9,7 @@ import { isSnapshotPartition, signalProblem, snapshotOffsetProblem } from '../..
 import { IncrementalSnapshots } from '../../common/debezium/incremental/snapshots.ts';
 import { withRevision } from '../../common/debezium/resync/corrections.ts';
 import { lostPositionAdvice, mayContinueFromNow } from '../../common/debezium/resync/lost-position.ts';
+import { describeChangeEvent } from '../../common/debezium/row-kinds.ts';
 import { hasRecords, NO_OFFSET } from '../../common/debezium/topic-contents.ts';
 import { isTopicPartition, SHARED_TOPIC, TopicNames, topicOffsetProblem } from '../../common/debezium/topic-names.ts';
 import { formatNames } from '../../common/names.ts';
@@ -52,6 +53,11 @@ export const mongodbChanges = defineSource({
       const absent = await checkCapture(connection, watch, context.config['cursor.pipeline'] ? 'cursor.pipeline' : 'capture.mode');
       return [...(absent.length > 0 ? absent : await checkIncludeLists(context.config, connection, watch)), ...warningsOf(context.config)];
     }),
+  describeRow(record, config) {
+    const kind = describeChangeEvent(record, {});
+    // In the other modes, an update has only the changed fields.
+    return kind === undefined || config['capture.mode'].includes('update_full') ? kind : 'change';
+  },
   checkSignal: signalProblem,
   checkOffset(partition, offset, config) {
     const server = config['topic.prefix'];

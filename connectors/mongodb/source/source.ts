@@ -11,6 +11,7 @@ import { Connection, checkOn, type MongoDriver } from '../connection.ts';
 import { DocumentConverter } from '../documents.ts';
 import { accessOf, parseUri } from '../settings.ts';
 import { recordMaker } from './records.ts';
+import { describeDocument } from './row-kinds.ts';
 import { SOURCE, type SourceConfig, secondsOf, sourceProblems, sourceWarnings } from './settings.ts';
 
 type Context = SourceContext<SourceConfig>;
@@ -27,6 +28,7 @@ export const mongodbSource = defineSource({
   config: SOURCE,
   guarantee: 'exactly-once',
   check: sourceProblems,
+  describeRow: describeDocument,
   validate: (context) =>
     checkOn(context, accessOf(context.config), async (connection) => [
       ...(await checkCapture(connection, buildWatchOptions(connection.library, context.config), 'pipeline')),

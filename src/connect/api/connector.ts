@@ -4,7 +4,7 @@ import type { DecodedBatch, KafkaFetch } from '../../client/index.ts';
 import type { Destination, Position } from './destination.ts';
 import type { Loss } from './loss.ts';
 import type { PluginDefinition } from './plugin.ts';
-import type { SinkRecord, SourceRecord, Struct } from './record.ts';
+import type { ConnectRecord, SinkRecord, SourceRecord, Struct } from './record.ts';
 import type { ResyncNotice, ResyncSupport, SinkResync } from './resync.ts';
 import type { ConfigOf, Findings, Problem, RawConfig, Settings } from './settings.ts';
 import type { Signal, SnapshotProgress } from './signals.ts';
@@ -240,10 +240,22 @@ export interface Claim {
 
 export type Guarantee = 'exactly-once' | 'at-least-once';
 
+/**
+ * What a record of a table is. A `row` has the whole row and a key that no other row has, so it replaces the earlier records of that key. A
+ * `delete` removes its key's row. A `change` is any other record of a table, such as one without a key, or with only the changed fields.
+ */
+export type RowKind = 'row' | 'delete' | 'change';
+
 export interface SourceDefinition<Declared extends Settings = Settings> extends ConnectorDefinition<Declared> {
   readonly kind: 'source';
   /** Reads from the stored offsets. The worker stops calling `next` while its backlog is full. Release resources in `finally`. */
   read(context: SourceContext<ConfigOf<Declared>>): AsyncIterable<SourceBatch>;
+  /**
+   * Says what a record is before the transforms, or returns undefined if it belongs to no table. The worker compacts a topic that has only
+   * rows and deletes, and lifts the retention of a table's other topics. Records with one topic and one key schema must not be both rows and
+   * changes, because the worker stops asking about them. Default: the source has no tables.
+   */
+  describeRow?(record: ConnectRecord, config: ConfigOf<Declared>): RowKind | undefined;
   /** Whether `tasks` and `read` change nothing in the other system, so that a preview may take a first record. Default: false. */
   canPreview?(config: ConfigOf<Declared>): boolean;
   /**

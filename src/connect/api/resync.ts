@@ -9,6 +9,13 @@ import type { ConnectRecord, Data, SinkRecord, SourceRecord } from './record.ts'
 /** The header of the deletes and tombstones that a sweep writes. Its value is the resync's id, as UTF-8 text. */
 export const RESYNC_HEADER = '__flotilla.resync';
 
+/**
+ * The header of a sweep's tombstone for the old form of a key whose row now lives in another partition. Partitions have no order among
+ * them, so a reader that merges them by the keys' values must ignore this tombstone. Its value is `equal` if the old and the new key have
+ * the same values, and `overlapping` if they share only some fields.
+ */
+export const SUPERSEDED_HEADER = '__flotilla.superseded';
+
 /** Whether a record is a delete or a tombstone that a source's sweep has written. */
 export function isSweepRecord({ headers }: { readonly headers: readonly { readonly key: string }[] }): boolean {
   return headers.some(({ key }) => key === RESYNC_HEADER);
@@ -90,11 +97,6 @@ export interface SweepResult {
   /** The topic's end offsets after the sweep, indexed by partition. */
   readonly to: readonly number[];
   readonly deleted: number;
-  /**
-   * The keys that were left although they are gone, because a key with other bytes and the same logical value is live in another partition.
-   * Partitions have no order among them, so deleting such a key could remove the live row from a consumer.
-   */
-  readonly superseded: number;
 }
 
 /** What a source's transforms have made of a made-up record. */
@@ -105,6 +107,16 @@ export interface ProbeResult {
   /** Whether it has met a transform that turns rows into events. */
   readonly isEvent: boolean;
 }
+
+/** Where a table's topic begins. It is plain JSON. */
+export type TopicStart = {
+  /** The topic, after the source's transforms. */
+  readonly topic: string;
+  /** It is empty if the topic does not exist. */
+  readonly topicId: string;
+  /** The sum of the partitions' first offsets. It grows when old records are deleted, but not by compaction. */
+  readonly start: number;
+};
 
 /** What the worker does for a source's resyncs. Its calls use the rights of the connector's owner. */
 export interface ResyncSupport {
@@ -120,6 +132,14 @@ export interface ResyncSupport {
    * @throws ConnectorError if the transforms have routed that topic's records by their content; FlotillaError TOPIC_AUTHORIZATION_FAILED
    */
   mark(sourceTopic: string): Promise<{ readonly topic: string; readonly mark: TopicCursor }>;
+  /** Names the topics of the source's tables before the transforms, so that the worker knows which share a topic. Call it before any record. */
+  expectTables(sourceTopics: readonly string[]): Promise<void>;
+  /**
+   * Gives the topics of these tables the settings that keep their rows, and returns where each begins, by its name before the transforms.
+   * Resync a table whose topic has lost rows. The result lacks an outbox, and a topic whose user has limited its retention.
+   * @throws an outage; FlotillaError TOPIC_AUTHORIZATION_FAILED if compaction would lose rows, and the owner may not turn it off
+   */
+  review(sourceTopics: readonly string[]): Promise<ReadonlyMap<string, TopicStart>>;
   /** Returns the `topic.prefix` of each other source connector that has written to a topic. It is empty for one without that key. */
   otherSources(topic: string): Promise<readonly string[]>;
   /**

@@ -152,7 +152,7 @@ export class SinkSweeps {
 
   /** Whether the group has committed every record before these offsets. Its offsets may stop short of a transaction's marker. */
   async #hasStored(topic: string, until: readonly number[], ranges: readonly OffsetRange[]): Promise<boolean> {
-    const committed = await this.#committed(topic);
+    const committed = await fetchCommitted(this.#attempt, this.#group, topic);
     const startsAtEnd = this.#attempt.resolved.sink?.['consumer.override.auto.offset.reset'] === 'latest';
     for (const { partition, start, end } of ranges) {
       const wanted = until[partition] ?? 0;
@@ -162,18 +162,6 @@ export class SinkSweeps {
       for await (const _ of readRange(this.#attempt, topic, { partition, start: position, end: wanted })) return false;
     }
     return true;
-  }
-
-  /** Returns the group's offsets in a topic, by partition. */
-  async #committed(topic: string): Promise<Map<number, number>> {
-    const { client, signal } = this.#attempt;
-    try {
-      const { offsets } = await client.admin.groups.describe(this.#group, { signal });
-      return new Map(offsets.filter((each) => each.topic === topic).map(({ partition, offset }) => [partition, offset]));
-    } catch (error) {
-      if (error instanceof FlotillaError && error.code === 'GROUP_ID_NOT_FOUND') return new Map();
-      throw error;
-    }
   }
 
   /** Warns of sweep records that no notice follows. The sink leaves those records to its own sweep, which then never comes. */
@@ -202,6 +190,17 @@ export class SinkSweeps {
 
   #warn(topic: string, message: string | undefined): void {
     createJobContext(this.#attempt).warn(`sweep ${topic}`, message);
+  }
+}
+
+/** Returns a group's offsets in a topic, by partition. */
+export async function fetchCommitted({ client, signal }: Attempt, group: string, topic: string): Promise<Map<number, number>> {
+  try {
+    const { offsets } = await client.admin.groups.describe(group, { signal });
+    return new Map(offsets.filter((each) => each.topic === topic).map(({ partition, offset }) => [partition, offset]));
+  } catch (error) {
+    if (error instanceof FlotillaError && error.code === 'GROUP_ID_NOT_FOUND') return new Map();
+    throw error;
   }
 }
 

@@ -26,6 +26,8 @@ import type { ResyncReader } from './resync-reader.ts';
 import { SinkLosses } from './sink-losses.ts';
 import { SinkSweeps } from './sink-sweeps.ts';
 import { findMissingTopics, listSinkTopics, missingWarning, NO_MATCH } from './sink-topics.ts';
+import { wouldDeleteLiveRow } from './sweep/superseded.ts';
+import { requireWholeTables } from './tables/lost-rows.ts';
 import { aborted } from './waits.ts';
 
 const DEFAULT_BATCH_SIZE = 500;
@@ -77,6 +79,7 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     showMissing(attempt, [], NO_MATCH);
     return pause(environment, MATCH_MS, stopping);
   }
+  if (writer.sweeps !== undefined) await requireWholeTables(attempt, group, topics);
   const subscription = client.subscribe(topics, {
     group,
     sessionTimeoutMs,
@@ -329,7 +332,7 @@ class SinkWriter {
         record = await this.#recover(batch, stored, error);
       }
       this.#bytes += sizeOf(stored);
-      if (record === null) continue;
+      if (record === null || (stored.value === null && wouldDeleteLiveRow(this.#attempt.resolved, stored))) continue;
       if (this.sweeps !== undefined && isSweepRecord(record)) this.sweeps.noteSweepRecord(record);
       if (!this.#unflushed.has(key)) this.#unflushed.set(key, stored.offset);
       this.#records.push(record);

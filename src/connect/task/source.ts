@@ -32,6 +32,7 @@ import { type OffsetChanges, StaleSummaryWriter, staleChangesIn } from './stale-
 import { Routes } from './sweep/routes.ts';
 import { createResyncSupport } from './sweep/support.ts';
 import type { SweepWriter } from './sweep/sweep.ts';
+import { TableTopics } from './tables/table-topics.ts';
 
 /** A record for the topic in which sources' offsets are stored. */
 type OffsetRecord = RecordToSend & { readonly key: string };
@@ -60,6 +61,7 @@ interface BatchQueue {
   /** Held while a batch is added to the backlog, and by a sweep that needs the source to wait. */
   readonly turn: Semaphore;
   readonly routes: Routes;
+  readonly tables: TableTopics;
   readonly staleSummary: StaleSummaryWriter;
 }
 
@@ -71,6 +73,7 @@ const FRAMING = 100;
 const TRANSACTION_TIMEOUT_MS = 30_000;
 /** Limits the snapshots in a status, which is written every few seconds and must stay small. */
 const SHOWN_SNAPSHOTS = { count: 40, characters: 500 };
+const SILENT = { warn() {}, reportLoss() {} };
 const PRODUCER = { stage: 'KAFKA_PRODUCE', className: 'producer', title: 'Sending' } as const;
 
 export async function runSource(attempt: Attempt): Promise<void> {
@@ -85,15 +88,22 @@ export async function runSource(attempt: Attempt): Promise<void> {
   const releases = [stopping, attempt.signal].map((signal) => onAbort(signal, () => backlog.end()));
   let batches: AsyncIterator<SourceBatch> | undefined;
   try {
-    const destinations = new Destinations(attempt, (topic) => specByRules(source.rules, topic));
+    // The task's own pipeline handles one record at a time, and must not count what it does with made-up records.
+    let probing: Promise<Pipeline> | undefined;
+    const openPipeline = () => {
+      probing ??= Pipeline.open(attempt, SILENT);
+      return probing;
+    };
+    const tables = new TableTopics(attempt, openPipeline);
+    const destinations = new Destinations(attempt, (topic) => tables.completeSpec(specByRules(source.rules, topic)));
     const turn = new Semaphore(1);
     const routes = new Routes();
-    const resyncs = createResyncSupport(attempt, routes, createSweepWriter(backlog, turn));
+    const resyncs = createResyncSupport(attempt, { routes, tables, openPipeline, writer: createSweepWriter(backlog, turn) });
     const { context, losses } = await takeOver(attempt, producer, destinations, resyncs);
     const staleSummary = await StaleSummaryWriter.open(attempt, context.offsets());
     const pipeline = await Pipeline.open(attempt, { warn: context.warn, reportLoss: (loss) => addLoss(losses.ofTransforms, loss) });
     batches = (resolved.plugin as SourceDefinition).read(context)[Symbol.asyncIterator]();
-    const queue = { backlog, slabs: new Slabs(), losses, turn, routes, staleSummary };
+    const queue = { backlog, slabs: new Slabs(), losses, turn, routes, tables, staleSummary };
     const reading = read(attempt, batches, pipeline, queue).finally(() => backlog.end());
     reading.catch(() => {});
     // What was read before a failure is still stored.
@@ -175,12 +185,8 @@ function shownSnapshots({ redact }: Attempt, snapshots: readonly SnapshotProgres
     .map((each) => ({ ...each, id: shown(each.id), table: each.table && shown(each.table), reason: each.reason && shown(each.reason) }));
 }
 
-async function read(
-  attempt: Attempt,
-  batches: AsyncIterator<SourceBatch>,
-  pipeline: Pipeline,
-  { backlog, slabs, losses, turn, routes }: BatchQueue,
-): Promise<void> {
+async function read(attempt: Attempt, batches: AsyncIterator<SourceBatch>, pipeline: Pipeline, queue: BatchQueue): Promise<void> {
+  const { backlog, slabs, losses, turn } = queue;
   for (let next = await batches.next(); !next.done; next = await batches.next()) {
     const batch = next.value;
     if (!Array.isArray(batch?.records)) throw new ConnectorError('The source yielded something other than `{ records: [...], offset }`.');
@@ -191,7 +197,7 @@ async function read(
     if (batch.resynced !== undefined) others.push(noticeRecord(batch.resynced));
     const records = new PackedRecords<SerializedRecord>(slabs);
     const converted = { records, offset: stored, others, left: losses.reported.splice(0), onStored, onPlaced };
-    const converting = abortable(convert(attempt, pipeline, batch.records, converted, routes), attempt.signal);
+    const converting = abortable(convert(attempt, pipeline, batch.records, converted, queue), attempt.signal);
     await attempt.progress.stall.during('A converter or a transform does not return.', converting);
     for (const loss of losses.ofTransforms.splice(0)) addLoss(converted.left, loss);
     const weight = OVERHEAD * (1 + otherOffsets.length) + records.weight;
@@ -205,7 +211,7 @@ async function convert(
   pipeline: Pipeline,
   given: readonly SourceRecord[],
   { records: into, offset, left }: ConvertedBatch,
-  routes: Routes,
+  { routes, tables }: BatchQueue,
 ) {
   for (const each of given) {
     const record = withRecordDefaults(each);
@@ -223,6 +229,8 @@ async function convert(
     if (!isData(outgoing.key) || !isData(outgoing.value))
       throw new ConnectorError('A converter returned neither bytes, nor a string, nor null.');
     routes.noteRouted(record.topic, outgoing.topic);
+    const learning = tables.routes.note(record, outgoing.topic);
+    if (learning !== undefined) await learning;
     into.add(outgoing);
   }
 }
@@ -236,13 +244,17 @@ function skip(attempt: Attempt, failure: RecordFailure, topic: string, offset: C
 }
 
 async function store(attempt: Attempt, producer: Producer, destinations: Destinations, queue: BatchQueue): Promise<void> {
-  const { backlog, slabs, losses, staleSummary } = queue;
+  const { backlog, slabs, losses, tables, staleSummary } = queue;
   const { progress, signal } = attempt;
+  /** Returns the topic's size limit, or 0 if no topic can have that name. */
+  const prepare = async (topic: string) => {
+    if (topicProblem(topic)) return 0;
+    await tables.prepare(topic);
+    return destinations.prepare(topic);
+  };
   for (let batches = await backlog.take(); batches.length > 0; batches = await backlog.take()) {
     const limits = new Map<string, number>();
-    for (const { records } of batches)
-      for (const topic of records.topics)
-        if (!limits.has(topic)) limits.set(topic, topicProblem(topic) ? 0 : await destinations.prepare(topic));
+    for (const { records } of batches) for (const topic of records.topics) if (!limits.has(topic)) limits.set(topic, await prepare(topic));
     const isEmpty =
       limits.size === 0 && batches.every(({ offset, others, left }) => offset === undefined && others.length + left.length === 0);
     if (progress.losses.isDue) await abortable(progress.losses.flush(), signal);

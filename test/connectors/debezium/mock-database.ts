@@ -13,6 +13,7 @@ import { NAME_KEYS, prefixKey, RECORD_KEYS, type RecordConfig } from '../../../c
 import { Records, type RowTable } from '../../../connectors/common/debezium/records.ts';
 import { type Correction, withRevision } from '../../../connectors/common/debezium/resync/corrections.ts';
 import { lostPositionAdvice, mayContinueFromNow } from '../../../connectors/common/debezium/resync/lost-position.ts';
+import { describeChangeEvent } from '../../../connectors/common/debezium/row-kinds.ts';
 
 /** A row is its id and its value. */
 type Row = readonly [number, number];
@@ -84,6 +85,7 @@ export class MockDatabase {
     doc: 'Captures a mock of a database.',
     guarantee: 'exactly-once',
     config: { 'topic.prefix': prefixKey('table'), ...RECORD_KEYS, ...NAME_KEYS, ...SIGNAL_KEYS },
+    describeRow: (record) => describeChangeEvent(record, {}),
     checkSignal: (signal) => signalProblem(signal, { 'snapshot.mode': 'initial' }),
     checkOffset: (partition, offset, config) =>
       isSnapshotPartition(partition, config['topic.prefix']) ? snapshotOffsetProblem(offset) : undefined,
@@ -152,6 +154,7 @@ async function* capture(database: MockDatabase, context: Context) {
   };
   const tables = async () => [...database.tables.keys()];
   const topicOf = (table: string) => `${server}.${table}`;
+  await context.resyncs?.expectTables((await tables()).map(topicOf));
   using snapshots = new IncrementalSnapshots<number, RowChange>(context, { tables, open, topicOf, corrections: database.corrections });
   if (position < database.firstPosition) {
     if (!(await mayContinueFromNow(context))) throw new ConnectorError(`The position is lost. ${lostPositionAdvice(context.name)}`);

@@ -21,7 +21,8 @@ function parse(text: string | null) {
 export async function startResyncs(database = new MockDatabase(), others: readonly MockDatabase[] = []) {
   const sunk: SinkRecord[] = [];
   const sink = defineSink({ name: 'collecting', doc: 'Collects records.', config: {}, write: (records) => void sunk.push(...records) });
-  const plugins = [database.plugin, sink, ...others.map(({ plugin }, at) => ({ ...plugin, name: `mock-changes-${at + 2}` }))];
+  const copying = { ...sink, name: 'copying', sweep() {} };
+  const plugins = [database.plugin, sink, copying, ...others.map(({ plugin }, at) => ({ ...plugin, name: `mock-changes-${at + 2}` }))];
   const scene = await start({ plugins });
   const { cluster, connect, client } = scene;
   const create = (config: GivenConfig = {}) => connect.create('in', { ...CHANGES, ...config });

@@ -152,7 +152,7 @@ describe('a resync', () => {
 
   it("writes Debezium's delete and a tombstone, with the key's bytes and in its partition, also after partitions were added", async () => {
     const { client, resync, recordsOf, parse } = await startStale({ 'topic.creation.default.partitions': 2 });
-    await client.admin.createPartitions('db.a', 5);
+    await client.admin.createPartitions('db.a', 5, { force: true });
     await resync({ stale: true });
     const records = (await recordsOf('db.a')).filter(({ key }) => parse(key).id === 7);
     const [{ partition, key } = { partition: -1, key: '' }] = records;
@@ -248,20 +248,25 @@ describe('a resync', () => {
     expect([await rowsIn('db.a'), await rowsIn('db.a', true)]).toEqual([truthOf('a'), truthOf('a')]);
   });
 
-  it('never deletes an old key whose row now lives in another partition, and its advice removes it', async () => {
-    const { client, cluster, resync, recordsOf, rowsIn, truthOf, findings, parse } = await startStale(
+  it.each([
+    ['wide', 'collecting', false],
+    ['composite', 'collecting', true],
+    ['composite', 'copying', false],
+  ] as const)('deletes a key that has become %s in another partition, and tells the sink %s: %s', async (kind, sink, isTold) => {
+    const { connect, cluster, resync, recordsOf, rowsIn, truthOf, parse, sunk } = await startStale(
       { 'topic.creation.default.partitions': 3 },
-      'wide',
+      kind,
     );
-    await resync({ stale: true });
-    const lastByRow = new Map((await recordsOf('db.a')).map(({ partition, key, value }) => [`${parse(key).id} ${partition}`, value]));
-    expect(lastByRow.size).toBeGreaterThan(50);
-    for (const [row, value] of lastByRow) expect(value === null, row).toBe(Number.parseInt(row, 10) % 2 === 1);
-    const remedy = 'If that matters, delete the topic and resync its table again.';
-    await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'connector-ignored', remedy }]));
-    await client.admin.deleteTopic('db.a');
-    await resync({ tables: ['a'] });
+    expect(await resync({ stale: true })).toMatchObject({ deleted: 50 });
     expect(await rowsIn('db.a')).toEqual(truthOf('a'));
+    // A live row's tombstone is superseded if no record of that row follows it in its partition.
+    const records = await recordsOf('db.a');
+    const lastByRow = new Map(records.map(({ partition, key, value }) => [`${parse(key).id} ${partition}`, value]));
+    const superseded = [...lastByRow].filter(([row, value]) => value === null && Number.parseInt(row, 10) % 2 === 0).length;
+    expect(superseded).toBeGreaterThan(0);
+    await connect.create('out', { 'connector.class': sink, topics: 'db.a' });
+    await cluster.clock.advance('10s');
+    expect(sunk).toHaveLength(records.length - (isTold ? 0 : superseded));
   });
 
   it('keeps the keys that are written again while it sweeps', async () => {

@@ -6,6 +6,7 @@ import type { ConfigOf, Signal, Struct } from 'flotilla/connect';
 import type { RecordConfig } from '../keys.ts';
 import { isRevisionPartition, parseRevision } from '../resync/corrections.ts';
 import { isResyncOffset, isResyncPartition } from '../resync/stale-tables.ts';
+import { isTopicsOffset, isTopicsPartition } from '../resync/trimmed-topics.ts';
 import { grouped, ignored, retired, text } from '../settings.ts';
 import { parseStoredSnapshots, partitionOf } from './queue.ts';
 import type { TableRequest } from './reader.ts';
@@ -69,9 +70,9 @@ export function signalProblem({ type, data, isFromOwner }: Signal, config: { rea
   return "A condition runs with the owner's login to the database, so only the connector's owner may send one.";
 }
 
-/** Whether a source partition stores the incremental snapshots, a stale table, the resyncs or the records' revision. */
+/** Whether a source partition stores the incremental snapshots, or a part of the state of resyncs. */
 export function isSnapshotPartition(partition: Struct, server: string): boolean {
-  if (isResyncPartition(partition, server) || isRevisionPartition(partition, server)) return true;
+  if ([isResyncPartition, isRevisionPartition, isTopicsPartition].some((matches) => matches(partition, server))) return true;
   return isDeepStrictEqual({ ...partition }, partitionOf(server));
 }
 
@@ -80,7 +81,7 @@ export function isSnapshotPartition(partition: Struct, server: string): boolean 
  * (SQL filters). They would run with the database login of the connector's owner, and other users may be allowed to set offsets.
  */
 export function snapshotOffsetProblem(offset: Struct): string | undefined {
-  if (isResyncOffset(offset) || parseRevision(offset) !== undefined) return undefined;
+  if (isResyncOffset(offset) || isTopicsOffset(offset) || parseRevision(offset) !== undefined) return undefined;
   const stored = parseStoredSnapshots(offset);
   if (stored?.requests.every(({ conditions }) => conditions.length === 0)) return undefined;
   const reason = stored === undefined ? 'is malformed' : 'has a condition, which only a signal can set';

@@ -14,12 +14,13 @@ import { assert } from '../../assert.ts';
 import { formatNames } from '../../names.ts';
 import type { SignalConfig } from '../incremental/keys.ts';
 import type { SnapshotQueue } from '../incremental/queue.ts';
-import { NOT_CAPTURED, type SnapshotDatabase } from '../incremental/reader.ts';
+import { NO_KEY_FOR_RESYNC, NOT_CAPTURED, type SnapshotDatabase } from '../incremental/reader.ts';
 import { type SignalAction, tablesMatching, unmatchedOf } from '../incremental/signals.ts';
 import { applyCorrections } from './corrections.ts';
 import { findDeleteStyle, requireDistinctWriters } from './deletes.ts';
 import { type OffsetChange, StaleTables } from './stale-tables.ts';
 import { type SweepOutcome, sweepTopic } from './sweep.ts';
+import { TrimmedTopics } from './trimmed-topics.ts';
 
 export interface ResyncsOptions {
   readonly context: SourceContext<SignalConfig>;
@@ -51,6 +52,8 @@ interface Job {
 
 /** How long after a failed resync the task stops. A migration that drops a table's key and adds another has this long for both steps. */
 const STOP_DELAY_MS = 15_000;
+/** The reason of a table whose existing copies are right, although a new one would lack rows. */
+const TRIMMED = 'Its topic has lost records.';
 
 /**
  * A resync takes a mark, has the incremental snapshots read its tables, and sweeps the topic. The mark and the sweep must see all that the
@@ -62,6 +65,7 @@ const STOP_DELAY_MS = 15_000;
 export class Resyncs implements Disposable {
   readonly #options: ResyncsOptions;
   readonly #state: StaleTables;
+  readonly #trimmed: TrimmedTopics;
   /** The reason of a {@link markAll} that has not been applied yet. */
   #allReason: string | undefined;
   #job: Job | undefined;
@@ -84,6 +88,7 @@ export class Resyncs implements Disposable {
     const { context, queue } = options;
     this.#options = options;
     this.#state = new StaleTables(context, context.config['topic.prefix']);
+    this.#trimmed = new TrimmedTopics(context, options.database, options.wake);
     // A user may have removed the resync's offset, and left its snapshot in the queue.
     for (const { id, isResync } of queue.state.requests) if (isResync && id !== this.#state.running?.id) queue.cancel(id);
     // A user restarts the task after removing the cause of a failure.
@@ -148,6 +153,7 @@ export class Resyncs implements Disposable {
    * @throws ConnectorError if a stale table cannot be repaired, once the others are
    */
   async advance(): Promise<void> {
+    await this.#markTrimmed();
     const job = this.#job;
     if (job?.finish !== undefined) {
       this.#job = undefined;
@@ -184,6 +190,13 @@ export class Resyncs implements Disposable {
     return Math.floor(this.#options.context.clock.wallMs());
   }
 
+  async #markTrimmed(): Promise<void> {
+    const trimmed = await this.#trimmed.poll(this.#support);
+    if (trimmed === undefined) return;
+    for (const table of trimmed.tables) this.mark(table, this.#state.all.get(table)?.reason ?? TRIMMED, false);
+    this.#unstored.push(...trimmed.offsets);
+  }
+
   /** Gives up the resync that is under way if it has one of these tables. Its tables that are still stale begin again. */
   #abandonIfAmong(tables: readonly string[]): void {
     this.#isSearchDue = true;
@@ -206,6 +219,9 @@ export class Resyncs implements Disposable {
     const failure = `The resync of ${formatNames(tables)} has failed. ${cause}`;
     context.log.warn('debezium.resync-failed', { failure });
     this.#state.fail(tables, failure);
+    // The topic of a table without a key is not compacted, so a new reader sees by itself that it has lost rows.
+    const trimmed = tables.filter((table) => this.#state.all.get(table)?.reason === TRIMMED);
+    if (cause === NO_KEY_FOR_RESYNC) this.#state.complete(trimmed, 0, 0);
     this.#endResync();
     const number = ++this.#failures;
     this.#isStopDue = false;

@@ -28,23 +28,14 @@ export async function sweepTopic({ context, support, resync, sourceTopics, onPro
   const result = await support.sweep({ id, sourceTopics, topic, mark, deletesOf: (last) => deletes.of(last), onProgress, signal });
   if (result === 'outdated') return result;
   if (result === 'missing') return { deleted: 0, notice: undefined };
-  const left = { kind: 'ignored', place: `the topic ${topic}` } as const;
   if (deletes.unattributedKeys > 0)
     reportLoss({
-      ...left,
+      kind: 'ignored',
+      place: `the topic ${topic}`,
       id: `${id} unattributed`,
       count: deletes.unattributedKeys,
       cause: 'A resync has left keys alone whose records do not name this connector.',
       remedy: 'If no other program writes the topic, delete it and resync its table again.',
-    });
-  if (result.superseded > 0)
-    reportLoss({
-      ...left,
-      id: `${id} superseded`,
-      count: result.superseded,
-      cause:
-        "A resync has left keys of an older form, because their rows now live in other partitions. Readers that compare keys' bytes see those rows twice.",
-      remedy: 'If that matters, delete the topic and resync its table again.',
     });
   const isShared = others.length > 0 || deletes.foreignKeys + deletes.unattributedKeys > 0;
   return { deleted: result.deleted, notice: { id, tables, topic, topicId: result.topicId, from: mark.offsets, to: result.to, isShared } };

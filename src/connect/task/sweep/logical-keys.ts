@@ -2,6 +2,7 @@
  * Reads keys as a consumer that compares their values does. A key's bytes can change while the row stays the same, as when its column goes
  * from INT to BIGINT, or the key gains a column.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { toBase64 } from '../../../base/base64.ts';
 import { byIdentity } from '../../../base/cache.ts';
 import { isObject } from '../../../base/json/exact.ts';
@@ -27,7 +28,11 @@ const SCHEMA_ID_BYTES = 5;
 
 const describeSchema = byIdentity((schema: object) => canonicalJson(schema));
 
-export async function readLogicalKey(converter: Converter, topic: string, { key, headers }: KeyedRecord): Promise<LogicalKey> {
+export async function readLogicalKey(
+  converter: Converter,
+  topic: string,
+  { key, headers }: Pick<KeyedRecord, 'key' | 'headers'>,
+): Promise<LogicalKey> {
   let data: Data;
   try {
     data = await converter.read(topic, key, headers);
@@ -50,6 +55,11 @@ export async function readLogicalKey(converter: Converter, topic: string, { key,
   };
 }
 
+/** Whether two keys have the same values in the same order, whatever their fields are called. */
+export function hasSameValues(a: LogicalKey, b: LogicalKey): boolean {
+  return isDeepStrictEqual([...a.fields.values()], [...b.fields.values()]);
+}
+
 /** Reads a key that an earlier configuration has written with another converter. */
 function readWithoutConverter(key: Uint8Array): Data {
   try {
@@ -59,7 +69,7 @@ function readWithoutConverter(key: Uint8Array): Data {
   }
 }
 
-function isStruct(value: Value): value is Record<string, Value> {
+export function isStruct(value: Value): value is Record<string, Value> {
   return isObject(value) && [null, Object.prototype].includes(Object.getPrototypeOf(value));
 }
 

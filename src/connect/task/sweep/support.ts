@@ -4,21 +4,22 @@ import { withAnySignal } from '../../../base/linked-signals.ts';
 import { pause } from '../../../base/pause.ts';
 import type { ResyncSupport, SweepRequest } from '../../api/resync.ts';
 import type { Attempt } from '../attempt.ts';
-import { Pipeline, withRecordDefaults } from '../pipeline.ts';
+import { type Pipeline, withRecordDefaults } from '../pipeline.ts';
+import type { TableTopics } from '../tables/table-topics.ts';
 import type { Routes } from './routes.ts';
 import { Sweep, type SweepWriter } from './sweep.ts';
 import { fetchTopicEnd, TopicReader } from './topic-reader.ts';
 
-const SILENT = { warn() {}, reportLoss() {} };
+export interface SupportParts {
+  readonly routes: Routes;
+  readonly tables: TableTopics;
+  readonly writer: SweepWriter;
+  /** Returns the pipeline for made-up records. */
+  openPipeline(): Promise<Pipeline>;
+}
 
-export function createResyncSupport(attempt: Attempt, routes: Routes, writer: SweepWriter): ResyncSupport {
+export function createResyncSupport(attempt: Attempt, { routes, tables, writer, openPipeline }: SupportParts): ResyncSupport {
   const { rights, supervisor, progress, redact } = attempt;
-  // The task's own pipeline handles one record at a time, and must not count what it does with made-up records.
-  let opening: Promise<Pipeline> | undefined;
-  const openPipeline = () => {
-    opening ??= Pipeline.open(attempt, SILENT);
-    return opening;
-  };
   const probe: ResyncSupport['probe'] = async (record) => (await openPipeline()).probe(withRecordDefaults(record));
   const requireRights = (topic: string) =>
     rights.requireAll(
@@ -35,6 +36,10 @@ export function createResyncSupport(attempt: Attempt, routes: Routes, writer: Sw
       await requireRights(topic);
       return { topic, mark: (await fetchTopicEnd(attempt, topic)) ?? { topicId: '', offsets: [] } };
     },
+    async expectTables(sourceTopics) {
+      for (const sourceTopic of sourceTopics) await tables.routes.expect(sourceTopic);
+    },
+    review: (sourceTopics) => tables.review(sourceTopics),
     otherSources: (topic) => supervisor.otherSources(topic),
     async sweep(request) {
       const { sourceTopics, topic } = request;

@@ -3,12 +3,12 @@ import { utf8Bytes } from '../../../values/primitives.ts';
 import { isOutage } from '../../api/errors.ts';
 import type { Converter } from '../../api/plugin.ts';
 import type { Data } from '../../api/record.ts';
-import { RESYNC_HEADER, type StoredHeader, type SweepRequest, type SweepResult } from '../../api/resync.ts';
+import { RESYNC_HEADER, type StoredHeader, SUPERSEDED_HEADER, type SweepRequest, type SweepResult } from '../../api/resync.ts';
 import type { KeyStorage } from '../../keys/key-map.ts';
 import { isFaultOfRecord } from '../blame.ts';
 import type { SerializedRecord } from '../pipeline.ts';
 import { lastRecordsOfGoneKeys } from './gone-keys.ts';
-import { type LogicalKey, readLogicalKey } from './logical-keys.ts';
+import { hasSameValues, type LogicalKey, readLogicalKey } from './logical-keys.ts';
 import { RecentKeys } from './recent-keys.ts';
 import { Successors } from './successors.ts';
 import type { KeyedRecord, TopicReader } from './topic-reader.ts';
@@ -51,7 +51,6 @@ export class Sweep implements Disposable {
   #pending: Deletion[] = [];
   #pendingBytes = 0;
   #deleted = 0;
-  #superseded = 0;
 
   constructor(parts: SweepParts) {
     const { request, storage, reader } = parts;
@@ -72,7 +71,7 @@ export class Sweep implements Disposable {
     if (this.#pending.length > 0) await this.#write();
     // A write without records waits until the others are stored, and reads the topic's end behind them.
     await this.#write();
-    return { to: this.#recent.positions, deleted: this.#deleted, superseded: this.#superseded };
+    return { to: this.#recent.positions, deleted: this.#deleted };
   }
 
   [Symbol.dispose](): void {
@@ -137,14 +136,17 @@ export class Sweep implements Disposable {
     request.onProgress(this.#deleted);
   }
 
-  async #recordsOf({ partition, records, outdated }: Deletion): Promise<readonly SerializedRecord[]> {
-    const successor = outdated && (await this.#successors?.find(outdated));
-    if (successor !== undefined && successor.partition !== partition) {
-      this.#superseded++;
-      return [];
-    }
+  async #recordsOf({ key, partition, records, outdated }: Deletion): Promise<readonly SerializedRecord[]> {
+    const { topic } = this.#parts.request;
     this.#deleted++;
-    return successor === undefined ? records : [...records, { ...successor, topic: this.#parts.request.topic }];
+    const successor = outdated && (await this.#successors?.find(outdated));
+    if (outdated === undefined || successor === undefined) return records;
+    const live = { ...successor, topic };
+    if (successor.partition === partition) return [...records, live];
+    // The live row cannot follow the delete in this partition, so the old key gets only a tombstone that readers of values can tell.
+    const isEqual = hasSameValues(outdated, await this.#logicalKeyOf(successor));
+    const superseded = { key: SUPERSEDED_HEADER, value: isEqual ? 'equal' : 'overlapping' };
+    return [{ topic, partition, key, value: null, headers: [this.#header, superseded] }, live];
   }
 
   async #catchUp(): Promise<void> {
@@ -152,7 +154,7 @@ export class Sweep implements Disposable {
     await this.#successors?.catchUp();
   }
 
-  #logicalKeyOf(record: KeyedRecord): Promise<LogicalKey> {
+  #logicalKeyOf(record: Pick<KeyedRecord, 'key' | 'headers'>): Promise<LogicalKey> {
     return readLogicalKey(this.#parts.keyConverter, this.#parts.request.topic, record);
   }
 }
