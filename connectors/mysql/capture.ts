@@ -4,10 +4,11 @@ import { ConnectorError, type SourceBatch, type SourceContext } from 'flotilla/c
 import { lostPositionAdvice, mayContinueFromNow } from '../common/debezium/resync/lost-position.ts';
 import { NO_OFFSET } from '../common/debezium/topic-contents.ts';
 import { SHARED_TOPIC, type TopicNames } from '../common/debezium/topic-names.ts';
+import { untilStored } from '../common/until-stored.ts';
 import { FIRST_POSITION } from './binlog/dump.ts';
 import { Catalog } from './catalog.ts';
 import { type Config, takesSnapshots } from './config.ts';
-import type { TableName } from './ddl/index.ts';
+import type { Table, TableName } from './ddl/index.ts';
 import { listTables } from './describe.ts';
 import { dottedName, inSchema, parseCaptureFilter, recordKeyOf } from './filters.ts';
 import { showServerFindings, showTableFindings } from './findings.ts';
@@ -22,6 +23,7 @@ import { announceTables, readSnapshot } from './snapshot.ts';
 import { openView, type SnapshotView } from './snapshot-view.ts';
 import type { StaleMarks } from './stale/marks.ts';
 import { streamChanges } from './stream.ts';
+import { checkServerLogging, requireLoggedTables } from './unlogged.ts';
 
 export async function* capture(context: SourceContext<Config>, connector: Flavor, topics: TopicNames): AsyncGenerator<SourceBatch> {
   const { 'snapshot.mode': mode, 'topic.prefix': server } = context.config;
@@ -66,6 +68,28 @@ async function* captureInMode(session: Session, catalog: Catalog, stored: Positi
     }
 }
 
+/** Fails if the server does not log a captured table. It first stores that table as stale, because its changes until the repair are gone. */
+async function* requireLoggingServer(
+  session: Session,
+  catalog: Catalog,
+  stale: StaleMarks,
+  position: Position | undefined,
+): AsyncGenerator<SourceBatch> {
+  const unlogged = await checkServerLogging(session);
+  if (unlogged === undefined) return;
+  if (position !== undefined) {
+    for (const name of unlogged.tables) stale.mark(name, 'The server did not log its changes for a time.');
+    yield* untilStored(session.context, await stale.withMarks(catalog.batch([], position)));
+  }
+  throw unlogged.error;
+}
+
+/** Checks the definitions with which a snapshot or the stream begins. */
+async function checkTables(session: Session, stale: StaleMarks, tables: readonly Table[]): Promise<void> {
+  showTableFindings(session, tables);
+  if (session.config['snapshot.mode'] !== 'initial_only') await requireLoggedTables(session, stale, tables);
+}
+
 function adviseReset(error: unknown): never {
   throw error instanceof PositionLost ? new ConnectorError(`${error.message} ${START_OVER}`, { cause: error }) : error;
 }
@@ -93,7 +117,8 @@ async function* captureFromNow(session: Session, catalog: Catalog, snapshots: Sn
   const view = await openView(session, false);
   view[Symbol.dispose]();
   catalog.replace(view.definitions);
-  showTableFindings(session, view.definitions.tables());
+  yield* requireLoggingServer(session, catalog, snapshots.stale, view.position);
+  await checkTables(session, snapshots.stale, view.definitions.tables());
   yield* streamChanges(session, catalog, snapshots, view.position);
 }
 
@@ -105,6 +130,7 @@ async function* captureFrom(
 ): AsyncGenerator<SourceBatch> {
   const { config } = session;
   let position = stored && (await resume(session, catalog, snapshots.stale, stored));
+  yield* requireLoggingServer(session, catalog, snapshots.stale, position);
   if (position === undefined && config['snapshot.mode'] === 'never') {
     position = await findOldestPosition(session, catalog);
     await snapshots.stale.markWritten(catalog.definitions.tables(), NO_OFFSET);
@@ -113,7 +139,7 @@ async function* captureFrom(
   if (position === undefined || isDue) {
     position = yield* snapshot(session, catalog, snapshots, position);
     await session.context.sleep(config['streaming.delay.ms']);
-  } else showTableFindings(session, catalog.definitions.tables());
+  } else await checkTables(session, snapshots.stale, catalog.definitions.tables());
   yield* streamChanges(session, catalog, snapshots, { ...position, snapshotFrom: undefined });
 }
 
@@ -173,7 +199,7 @@ async function* snapshot(
   const begun = earlier && { ...earlier, snapshotFrom: earlier.snapshotFrom ?? '' };
   const from = (begun && (yield* streamChanges(session, catalog, snapshots, begun, view.position)).snapshotFrom) ?? '';
   catalog.replace(view.definitions);
-  showTableFindings(session, view.definitions.tables());
+  await checkTables(session, snapshots.stale, view.definitions.tables());
   if (earlier === undefined && config['snapshot.mode'] !== 'initial_only')
     await snapshots.stale.markWritten(view.definitions.tables(), NO_OFFSET);
   if (earlier?.snapshotFrom !== undefined) await markDoubledTables(session, snapshots.stale, view, from);

@@ -110,6 +110,12 @@ export class Catalog {
     return this.#set(partition, table === undefined ? (definitions.has(name) ? '' : undefined) : JSON.stringify(table));
   }
 
+  /** Discards a table's definition, and queues that for the next batch. */
+  forget(name: TableName): void {
+    this.definitions.setUnknown(name);
+    this.noteTable(name);
+  }
+
   /** Returns a batch that stores the position together with the definitions that have changed. */
   batch(records: readonly SourceRecord[], position: Position): SourceBatch {
     assert(this.#pendingOffset === undefined, 'A batch was built and never handed to the worker.');

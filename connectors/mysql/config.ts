@@ -108,7 +108,10 @@ const BINLOG = grouped('Binlog', {
   ...STREAM_KEYS,
   'heartbeat.action.query': text('A statement that runs at each heartbeat.'),
   'event.processing.failure.handling.mode': {
-    ...choice(FAILURE_MODES, 'What a change does that the binlog has without its whole rows. With all but fail, it is counted as lost.'),
+    ...choice(
+      FAILURE_MODES,
+      'What happens if the binlog lacks changes or their whole rows, as after a cascade. With all but fail, the task continues without them.',
+    ),
     aliases: ['event.deserialization.failure.handling.mode'],
   },
   'inconsistent.schema.handling.mode': choice(
@@ -119,19 +122,26 @@ const BINLOG = grouped('Binlog', {
 
 const TYPES = grouped('Types', {
   'decimal.handling.mode': choice(DECIMAL_MODES, 'The form of DECIMAL.'),
-  'bigint.unsigned.handling.mode': choice(['long', 'precise'], 'The form of BIGINT UNSIGNED. With long, values from 2^63 on are negative.'),
+  'bigint.unsigned.handling.mode': {
+    ...choice(
+      ['precise', 'long'],
+      'The form of BIGINT UNSIGNED. With long, values from 2^63 on are negative. Default: precise, a decimal.',
+    ),
+    // A correction must know whether the key was set.
+    default: null,
+  },
   'time.precision.mode': choice(
     ['adaptive_time_microseconds', 'connect', 'isostring', 'microseconds', 'nanoseconds'],
     'The form of DATE, TIME and DATETIME. By default, a DATETIME is in milliseconds up to a precision of 3, and otherwise in microseconds.',
   ),
-  'enable.time.adjuster': flag(true, 'Whether the years 0 to 99 of dates become 1970 to 2069.'),
+  'enable.time.adjuster': flag(false, 'Whether the years 0 to 99 of dates become 1970 to 2069.'),
   'binary.handling.mode': choice(BINARY_MODES, 'The form of BINARY, VARBINARY and BLOB.'),
   'column.propagate.source.type': patterns('The columns whose schemas name their type in MySQL, as database.table.column.'),
   'datatype.propagate.source.type': patterns('The types that schemas name, as database.table.TYPE.'),
   ...NULL_DEFAULTS_KEYS,
   'event.converting.failure.handling.mode': choice(
-    ['warn', 'fail', 'skip'],
-    'What a value does that its schema cannot hold, such as a TIME of 25 hours in the mode connect. With warn and skip it becomes null.',
+    ['fail', 'warn', 'skip'],
+    'What a value does that its schema cannot hold, such as the date 0000-00-00. With warn and skip, it is replaced and counted.',
   ),
 });
 

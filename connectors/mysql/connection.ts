@@ -30,10 +30,14 @@ const NO_RIGHT = [1044, 1142, 1143, 1227];
 const RIGHTS = 'The user needs SELECT, RELOAD, REPLICATION SLAVE and REPLICATION CLIENT.';
 /**
  * Runs at the start of each connection. It raises `net_write_timeout`, because the connector stops reading while the topics accept no
- * records, and by default the server would disconnect after a minute.
+ * records, and by default the server would disconnect after a minute. It also lifts the server's limits on a statement's size and time, and
+ * on idle transactions, because a snapshot that exceeds one would start again for ever. Only MySQL runs the first comment, and only MariaDB
+ * the second.
  */
 const START_SESSION = `SET SESSION time_zone = '+00:00', sql_mode = '', sql_quote_show_create = 1, autocommit = 1,
-  sql_select_limit = 18446744073709551615, net_write_timeout = 3600, wait_timeout = 28800`;
+  sql_select_limit = 18446744073709551615, net_write_timeout = 3600, wait_timeout = 28800, sql_big_selects = 1
+  /*!50708 , max_execution_time = 0 */
+  /*M!100300 , max_statement_time = 0, idle_transaction_timeout = 0, idle_readonly_transaction_timeout = 0 */`;
 
 const errorNumbers = new WeakMap<object, number>();
 

@@ -2,6 +2,7 @@
 import { type Connection, errnoOf, literal, qualified } from './connection.ts';
 import { applyStatement, Definitions, normalCharset, type Table, type TableName } from './ddl/index.ts';
 import { dottedName, type Filters } from './filters.ts';
+import { withExactLabels } from './labels.ts';
 import type { Server } from './server.ts';
 
 export interface TableDescription {
@@ -48,7 +49,7 @@ export async function describeTable(sql: Connection, server: Server, name: Table
     const ddl = (await sql.query(`SHOW CREATE TABLE ${qualified(name)}`))[0]?.[1] ?? '';
     // SHOW CREATE TABLE spells out all defaults, so none must be inferred, whatever the server's settings.
     const [change] = applyStatement(new Definitions(server), { sql: ddl, database: name.database, explicitDefaultsForTimestamp: true });
-    if (change?.kind === 'create') return { ddl, table: change.table };
+    if (change?.kind === 'create') return { ddl, table: await withExactLabels(sql, change.table) };
     return `Its definition cannot be read. ${change !== undefined && 'reason' in change ? change.reason : ''}`.trim();
   } catch (error) {
     if (MISSING.includes(errnoOf(error))) return 'The server does not have it any more.';

@@ -1,12 +1,12 @@
-/** Checks for conditions that would make the topics differ from the tables. Validation reports them, and so does a running task. */
+/** Checks for risks that do not stop the connector. Validation reports them, and so does a running task. */
 import type { Problem } from 'flotilla/connect';
 import { formatNames } from '../common/names.ts';
 import { type Config, takesSnapshots } from './config.ts';
 import { type Connection, errnoOf } from './connection.ts';
-import { type Column, cascadingKeys, keyColumns, type Table } from './ddl/index.ts';
+import { type Column, keyColumns, type Table } from './ddl/index.ts';
 import { FORBIDDEN, MISSING } from './describe.ts';
 import { dottedName, type Filters, inSchema, recordKeyOf } from './filters.ts';
-import { fetchBinlogStatus, queryWithFallback, type Server } from './server.ts';
+import type { Server } from './server.ts';
 import type { Session } from './session.ts';
 
 /** The connector's setup that the checks examine. */
@@ -24,23 +24,12 @@ export interface Finding {
 }
 
 /** A check that is applied to each table or column. `message` words the warning, given the names of the affected ones. */
-interface Check<Thing> extends Omit<Finding, 'message'> {
+export interface Check<Thing> extends Omit<Finding, 'message'> {
   affects(thing: Thing, subject: CheckSubject): boolean;
   message(names: string): string;
 }
 
-const key = 'table.include.list';
-
 const TABLE_CHECKS: readonly Check<Table>[] = [
-  {
-    id: 'cascades',
-    key,
-    // Since 9.6, MySQL can apply foreign keys above the storage engine, where their changes are logged.
-    affects: (table, { server }) => cascadingKeys(table).length > 0 && server.variables['innodb_native_foreign_keys'] !== 'OFF',
-    message: (tables) =>
-      `The binlog lacks the changes that foreign keys cascade to ${tables}, so copies keep those rows as they were. ` +
-      'Change the rows with statements of their own, before their parents.',
-  },
   {
     id: 'keyless',
     key: 'message.key.columns',
@@ -48,23 +37,6 @@ const TABLE_CHECKS: readonly Check<Table>[] = [
     message: (tables) =>
       `The records of ${tables} have no key, so most copies can only append rows and cannot follow updates and deletes. No resync ` +
       'can repair them. Add a primary key, or name unique columns in message.key.columns.',
-  },
-  {
-    id: 'versioned',
-    key,
-    affects: ({ versioned }) => versioned === true,
-    message: (tables) =>
-      `The binlog has a delete from ${tables} as an update, and old versions as inserts, so copies get wrong rows. ` +
-      'Leave system-versioned tables out.',
-  },
-  {
-    id: 'labels',
-    key,
-    affects: ({ columns }) =>
-      columns.some(({ charset = '', labels = [] }) => /^(?:utf8mb4|utf16|utf32|gb18030)/.test(charset) && labels.join().includes('?')),
-    message: (tables) =>
-      `An ENUM or a SET of ${tables} has a label with a question mark. The server shows an emoji so, and changes would have it too. ` +
-      'If it is one, run ALTER TABLE … MODIFY with the real labels.',
   },
   {
     id: 'engines',
@@ -84,7 +56,7 @@ const COLUMN_CHECKS: readonly Check<Column>[] = [
     key: 'bigint.unsigned.handling.mode',
     affects: ({ type, unsigned }, { config }) =>
       type === 'bigint' && unsigned === true && config['bigint.unsigned.handling.mode'] === 'long',
-    message: (columns) => `Values of ${columns} from 2^63 on become negative. Set bigint.unsigned.handling.mode=precise.`,
+    message: (columns) => `Values of ${columns} from 2^63 on become negative. Leave bigint.unsigned.handling.mode at its default.`,
   },
   {
     id: 'doubles',
@@ -111,11 +83,11 @@ function findingsOf<Thing>(checks: readonly Check<Thing>[], subject: CheckSubjec
 export const problemsOf = (findings: readonly Finding[]): Problem[] =>
   findings.flatMap(({ key, message }) => (message ? { key, message } : []));
 
-/** Checks the captured tables for changes that the binlog would omit or misstate. */
-export function tableFindings(subject: CheckSubject, tables: readonly Table[]): Finding[] {
+/** Applies checks to the captured ones of the tables. */
+export function tableFindings(subject: CheckSubject, tables: readonly Table[], checks = TABLE_CHECKS): Finding[] {
   const captured = tables.filter(subject.filters.captures);
   return findingsOf(
-    TABLE_CHECKS,
+    checks,
     subject,
     captured.map((table) => [dottedName(table), table]),
   );
@@ -131,18 +103,8 @@ export function columnFindings(subject: CheckSubject, tables: readonly Table[]):
   return findingsOf(COLUMN_CHECKS, subject, columns);
 }
 
-export async function serverFindings(sql: Connection, { config, server, filters }: CheckSubject): Promise<Finding[]> {
+export async function serverFindings(sql: Connection, { config, server }: CheckSubject): Promise<Finding[]> {
   const { variables } = server;
-  const { only, except } = await fetchBinlogStatus(sql, server);
-  const databases = (await sql.query('SHOW DATABASES')).map(([name = '']) => name).filter(filters.database);
-  const unlogged = databases.filter((name) => (only.length > 0 ? !only.includes(name) : except.includes(name)));
-  const logsUpdates = (variables['log_replica_updates'] ?? variables['log_slave_updates']) !== 'OFF';
-  const isReplica = () =>
-    queryWithFallback(sql, 'SHOW REPLICA STATUS', 'SHOW SLAVE STATUS').then(
-      (rows) => rows.length > 0,
-      // MariaDB requires another privilege for this statement. Without it, assume that a read-only server is a replica.
-      () => variables['read_only'] !== 'OFF',
-    );
   const logsQueries = (variables['binlog_rows_query_log_events'] ?? variables['binlog_annotate_row_events']) === 'ON';
   const finding = (id: string, key: keyof Config, isFound: boolean, message: string): Finding => ({
     id,
@@ -150,18 +112,6 @@ export async function serverFindings(sql: Connection, { config, server, filters 
     message: isFound ? message : undefined,
   });
   return [
-    finding(
-      'unlogged',
-      'database.include.list',
-      unlogged.length > 0,
-      `The server logs no changes of ${formatNames(unlogged)}. Change its binlog_do_db or binlog_ignore_db.`,
-    ),
-    finding(
-      'replica',
-      'database.hostname',
-      !logsUpdates && (await isReplica()),
-      'The server is a replica that does not log the changes of its primary. Start it with log_slave_updates=ON.',
-    ),
     finding(
       'retention',
       'database.hostname',

@@ -12,6 +12,7 @@ import type { Session } from './session.ts';
 import type { StaleMarks } from './stale/marks.ts';
 import { CapturedTable } from './table.ts';
 import { isAddress, isInteger } from './types/cell.ts';
+import { lacksChanges, requireLoggedTables } from './unlogged.ts';
 
 /** How to read the rows that follow a table map. */
 export interface Relation {
@@ -98,6 +99,7 @@ export class Relations {
   async lookUp(name: TableName, place: BinlogPosition): Promise<Table | string> {
     const found = await fetchDefinitionAt(this.#session, name, place);
     if (typeof found === 'string') return found;
+    if (lacksChanges(this.#session, found)) await requireLoggedTables(this.#session, this.#stale, [found]);
     this.#catalog.definitions.setTable(found);
     this.#catalog.noteTable(name);
     this.#session.context.log.info('mysql.definition-read', { table: dottedName(name) });
@@ -118,8 +120,7 @@ export class Relations {
     const second = await this.#match(current, stored);
     if (typeof second !== 'string') return second;
     // The fetched definition does not match the binlog either, so it must not stay stored.
-    this.#catalog.definitions.setUnknown(name);
-    this.#catalog.noteTable(name);
+    this.#catalog.forget(name);
     return { name, reason: `${second} The table may have been changed with sql_log_bin=0.` };
   }
 

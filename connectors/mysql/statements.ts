@@ -16,6 +16,7 @@ import { decodeStatement } from './lookahead.ts';
 import { type Progress, STATEMENTS } from './progress.ts';
 import type { Relations } from './relations.ts';
 import type { Session } from './session.ts';
+import { lacksChanges, requireLoggedTables } from './unlogged.ts';
 
 const SKIP_UNREADABLE = 'schema.history.internal.skip.unparseable.ddl';
 
@@ -55,17 +56,19 @@ export class Statements {
       else if (change.kind === 'drop' && !change.wasMissing) this.#countGap(change.name, 'A table was dropped, which gives no deletes.');
       else if (change.kind === 'rename') this.#checkRename(change);
     }
-    const touched = changes.flatMap((change) => ['table' in change && change.table, 'previous' in change && change.previous]);
-    if (
-      problemsOf(
-        tableFindings(
-          session,
-          touched.filter((table) => typeof table === 'object'),
-        ),
-      ).length > 0
-    )
-      showTableFindings(session, catalog.definitions.tables());
+    await this.#checkTables(changes);
     if (session.config['include.schema.changes']) for (const change of changes) this.#announce(records, statement, change, changes, origin);
+  }
+
+  /** Checks all tables again if a statement has changed one that a check objects to, before or after. */
+  async #checkTables(changes: readonly StatementChange[]): Promise<void> {
+    const session = this.#session;
+    const { definitions } = this.#catalog;
+    const versions = changes.flatMap((change) => ['table' in change && change.table, 'previous' in change && change.previous]);
+    const touched = versions.filter((table) => typeof table === 'object');
+    if (problemsOf(tableFindings(session, touched)).length > 0) showTableFindings(session, definitions.tables());
+    if (touched.some((table) => lacksChanges(session, table)))
+      await requireLoggedTables(session, this.#snapshots.stale, definitions.tables());
   }
 
   #checkDml(names: readonly TableName[], event: Event): void {
@@ -89,10 +92,7 @@ export class Statements {
     const what = `The connector cannot tell which tables the statement at ${formatPosition(event)} changes. ${reason}`;
     if (!this.#session.config[SKIP_UNREADABLE]) throw new ConnectorError(`${what} To continue, set ${SKIP_UNREADABLE}=true.`);
     this.#snapshots.stale.markAll(`The connector cannot tell which tables the statement at ${formatPosition(event)} changes.`);
-    for (const table of this.#catalog.definitions.tables()) {
-      this.#catalog.definitions.setUnknown(table);
-      this.#catalog.noteTable(table);
-    }
+    for (const table of this.#catalog.definitions.tables()) this.#catalog.forget(table);
   }
 
   async #truncate(records: SourceRecord[], name: TableName, event: Event, origin: ChangeOrigin): Promise<void> {

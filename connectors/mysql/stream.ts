@@ -1,6 +1,7 @@
 /** Reads the binlog as a replica, and yields its changes in batches. A batch may end anywhere, also inside of a transaction. */
 import { crc32 } from 'node:zlib';
 import { ConnectorError, type Context, OutageError, type SourceBatch } from 'flotilla/connect';
+import { untilStored } from '../common/until-stored.ts';
 import { Batcher } from './batcher.ts';
 import { filterCommitted } from './binlog/committed.ts';
 import { decompressEvents } from './binlog/compression.ts';
@@ -44,16 +45,7 @@ export async function* streamChanges(
   const advance = () => snapshots.engine.advance(until === undefined);
   // Store a batch before connecting. A task that has been replaced fails here, and so cannot disconnect its successor, which uses
   // the same server id.
-  const stored = Promise.withResolvers<void>();
-  const first = batcher.take(await snapshots.engine.advance(false));
-  yield {
-    ...first,
-    async onStored() {
-      await first.onStored?.();
-      stored.resolve();
-    },
-  };
-  await context.abortable(stored.promise);
+  yield* untilStored(context, batcher.take(await snapshots.engine.advance(false)));
   context.log.info('mysql.stream-started', { file: from.file, pos: from.pos });
   for await (const batch of withWakes(committedEvents(session, snapshots.stale, from), snapshots.engine)) {
     const now = events.readClock();

@@ -13,10 +13,13 @@ import { type Column, debeziumType, type Table } from './ddl/index.ts';
 import { dottedName, inSchema, recordKeyOf } from './filters.ts';
 import type { Session } from './session.ts';
 import type { Alteration } from './types/alteration.ts';
-import { type Cell, type CellRow, createTextReader, isSameCell, selectionOf } from './types/cell.ts';
+import { type Cell, type CellRow, createTextReader, isDated, isSameCell, selectionOf } from './types/cell.ts';
 import { type CellCodec, createCodec } from './types/codecs.ts';
 import { convertDefault } from './types/defaults.ts';
 import { ZERO_DATE } from './types/times.ts';
+
+const FAILURE_MODE = 'event.converting.failure.handling.mode';
+const TO_PASS = `To replace such values, or to pass one that is already in the binlog, set ${FAILURE_MODE}=warn.`;
 
 /** The parts of the task's state that are needed to build a table's topic name, schemas and column readers. */
 type CapturedTableOptions = Pick<Session, 'config' | 'filters' | 'events' | 'topics'> & {
@@ -125,9 +128,17 @@ export class CapturedTable implements RowTable<CellRow> {
 
   /** Handles a value that does not fit its schema: reports that the field stays null, or fails the task if null is not allowed. */
   #handleUnfitValue({ column }: FieldReader, error: UnfitValueError, isKey: boolean): void {
-    if (this.#options.config['event.converting.failure.handling.mode'] === 'fail' || isKey || !column.nullable)
+    if (this.#options.config[FAILURE_MODE] === 'fail' || isKey || !column.nullable)
       throw new ConnectorError(`The column ${this.name}.${column.name} has ${error.message}`);
     this.#report(column, { cause: 'does not fit its schema, and became null.', remedy: `The column has ${error.message}` });
+  }
+
+  /** Handles a value that a codec has changed: reports it, or fails the task if the configuration does not allow that change. */
+  #handleAlteration(column: Column, alteration: Alteration): void {
+    const { refusal, remedy } = alteration;
+    if (refusal !== undefined && this.#options.config[FAILURE_MODE] === 'fail')
+      throw new ConnectorError(`The column ${this.name}.${column.name} has ${refusal} ${remedy} ${TO_PASS}`);
+    this.#report(column, alteration);
   }
 
   #report(column: Column, alteration: Alteration): void {
@@ -149,7 +160,7 @@ export class CapturedTable implements RowTable<CellRow> {
 
   #createFieldReader(column: Column, at: number): FieldReader {
     const { config, filters } = this.#options;
-    const codec = createCodec(column, config, (alteration) => this.#report(column, alteration));
+    const codec = createCodec(column, config, (alteration) => this.#handleAlteration(column, alteration));
     const fallback = convertDefault(column, config);
     const { typeName } = debeziumType(column);
     const parameters = filters.namesType(this.definition, column.name, typeName) && {
@@ -162,8 +173,7 @@ export class CapturedTable implements RowTable<CellRow> {
       ...(column.nullable && { optional: true }),
       ...(fallback !== undefined && { default: fallback }),
     };
-    const isDated = column.type === 'date' || column.type === 'datetime' || column.type === 'timestamp';
-    const absent = column.nullable || !isDated ? null : (fallback ?? codec.absent ?? codec.read(codec.zero));
+    const absent = column.nullable || !isDated(column.type) ? null : (fallback ?? codec.absent ?? codec.read(codec.zero));
     return { name: adjustedName(column.name, config['field.name.adjustment.mode'], false), schema, column, at, read: codec.read, absent };
   }
 }

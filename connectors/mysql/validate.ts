@@ -7,11 +7,13 @@ import { formatNames } from '../common/names.ts';
 import { dumpBinlog, FIRST_POSITION } from './binlog/dump.ts';
 import { type Config, takesSnapshots } from './config.ts';
 import { Connection } from './connection.ts';
+import type { Table } from './ddl/index.ts';
 import { describeAll, listTables } from './describe.ts';
 import { buildFilters, dottedName, inSchema } from './filters.ts';
 import { type CheckSubject, columnFindings, problemsOf, serverFindings, tableFindings } from './findings.ts';
 import { binlogProblem, describeServer, fetchBinlogStatus, queryWithFallback } from './server.ts';
 import { serverIdOf } from './stream.ts';
+import { validateLogging } from './unlogged.ts';
 
 /** Validation examines at most this many tables, because it must finish in ten seconds. */
 const MAX_DESCRIBED = 1_000;
@@ -23,14 +25,15 @@ export async function validate(context: Context<Config>): Promise<Findings> {
     const { config } = context;
     using sql = await Connection.open(context);
     const subject = { config, server: await describeServer(sql), filters: buildFilters(config) };
-    const warnings = await tableWarnings(sql, subject);
+    const { tables, warnings } = await examineTables(sql, subject);
     if (config['snapshot.mode'] === 'initial_only') return { warnings };
     const problem = binlogProblem(subject.server);
     if (problem !== undefined) return { problems: at('database.hostname', problem), warnings };
     await tryReading(context, sql, subject);
+    const logging = await validateLogging(sql, subject, tables);
     return {
-      problems: at('database.server.id', await serverIdProblem(sql, serverIdOf(context))),
-      warnings: [...problemsOf(await serverFindings(sql, subject)), ...warnings, ...lockWarnings(subject)],
+      problems: [...logging.problems, ...at('database.server.id', await serverIdProblem(sql, serverIdOf(context)))],
+      warnings: [...logging.warnings, ...problemsOf(await serverFindings(sql, subject)), ...warnings, ...lockWarnings(subject)],
     };
   } catch (error) {
     if (!(error instanceof ConnectorError)) throw error;
@@ -38,7 +41,8 @@ export async function validate(context: Context<Config>): Promise<Findings> {
   }
 }
 
-async function tableWarnings(sql: Connection, subject: CheckSubject): Promise<Problem[]> {
+/** Returns the definitions of the captured tables, and the warnings about them. */
+async function examineTables(sql: Connection, subject: CheckSubject): Promise<{ tables: Table[]; warnings: Problem[] }> {
   const { filters } = subject;
   const captured = (await listTables(sql, filters)).filter(filters.captures);
   const chosen = new Set(captured.slice(0, MAX_DESCRIBED).map(dottedName));
@@ -46,11 +50,13 @@ async function tableWarnings(sql: Connection, subject: CheckSubject): Promise<Pr
   const unmatched = filters.unmatched(captured.map(inSchema));
   const lack =
     unmatched.length > 0 ? `No table that the user can see matches ${formatNames(unmatched)}.` : 'The user can see no captured table.';
-  return [
+  const tables = definitions.tables();
+  const warnings = [
     ...at('table.include.list', (unmatched.length > 0 || captured.length === 0) && `${lack} Write a table as database.table.`),
     ...failures.slice(0, 1).flatMap(({ name, reason }) => at('table.include.list', `${dottedName(name)} cannot be captured. ${reason}`)),
-    ...problemsOf([...tableFindings(subject, definitions.tables()), ...columnFindings(subject, definitions.tables())]),
+    ...problemsOf([...tableFindings(subject, tables), ...columnFindings(subject, tables)]),
   ];
+  return { tables, warnings };
 }
 
 /** Checks that the user may read the binlog by reading from it. Hosted services grant that privilege in their own ways. */

@@ -1,4 +1,4 @@
-/** Turns MySQL's binary JSON into text without spaces, as Debezium does. Numbers keep all their digits. */
+/** Turns MySQL's binary JSON into the text that the server prints, so that a change and a snapshot agree. */
 import { Cursor } from './cursor.ts';
 import { readDecimal } from './decimal.ts';
 import { STORED } from './table-map.ts';
@@ -72,11 +72,11 @@ function decodeMembers(data: Buffer, start: number, width: number, hasKeys: bool
   const values = hasKeys ? keys + count * (width + 2) : keys;
   let text = '';
   for (let index = 0; index < count; index++) {
-    if (index > 0) text += ',';
+    if (index > 0) text += ', ';
     if (hasKeys) {
       const entry = keys + index * (width + 2);
       const at = start + data.readUIntLE(entry, width);
-      text += `${JSON.stringify(data.toString('utf8', at, at + data.readUInt16LE(entry + width)))}:`;
+      text += `${JSON.stringify(data.toString('utf8', at, at + data.readUInt16LE(entry + width)))}: `;
     }
     const entry = values + index * (width + 1);
     const type = data.readUInt8(entry);
@@ -96,9 +96,16 @@ function readLength(cursor: Cursor): number {
   }
 }
 
+/** Prints a double's shortest digits. The server uses an exponent below 1e-15, and for whole numbers from 1e15 on. */
 function doubleText(number: number): string {
-  const text = Object.is(number, -0) ? '-0' : String(number);
-  return /^-?\d+$/.test(text) ? `${text}.0` : text;
+  const sign = number < 0 || Object.is(number, -0) ? '-' : '';
+  const [mantissa = '', power] = Math.abs(number).toExponential().split('e');
+  const exponent = Number(power);
+  const digits = mantissa.replace('.', '');
+  if (exponent < -15 || (exponent >= 15 && Number.isInteger(number))) return `${sign}${mantissa}e${exponent}`;
+  if (exponent < 0) return `${sign}0.${'0'.repeat(-exponent - 1)}${digits}`;
+  const whole = digits.slice(0, exponent + 1).padEnd(exponent + 1, '0');
+  return `${sign}${whole}.${digits.slice(exponent + 1) || '0'}`;
 }
 
 /** Decodes a value whose type JSON lacks, such as DECIMAL or DATE, to the text that the server would print. */

@@ -65,7 +65,7 @@ function keepsRows(reader: TokenReader): boolean {
 
 /**
  * Treats a DROP CONSTRAINT of a cascading foreign key as DDL that cannot be followed. If another clause makes MariaDB copy the table, the
- * foreign key may survive the drop. The connector warns of cascading keys, so it must know whether this one still exists.
+ * foreign key may survive the drop. The connector refuses cascading keys, so it must know whether this one still exists.
  */
 function checkDroppedCascades(table: Table, { droppedKeys }: TableEdit): void {
   for (const { name } of cascadingKeys(table))

@@ -3,6 +3,7 @@ import { ConnectorError } from 'flotilla/connect';
 import { signalTableOf } from '../../common/debezium/incremental/keys.ts';
 import { NOT_CAPTURED, type SnapshotDatabase, type TableRequest } from '../../common/debezium/incremental/reader.ts';
 import { IncrementalSnapshots } from '../../common/debezium/incremental/snapshots.ts';
+import type { Correction } from '../../common/debezium/resync/corrections.ts';
 import type { Catalog } from '../catalog.ts';
 import type { Connection } from '../connection.ts';
 import type { StatementChange, TableName } from '../ddl/index.ts';
@@ -10,6 +11,7 @@ import { describeTable, listTables } from '../describe.ts';
 import { dottedName } from '../filters.ts';
 import type { Progress } from '../progress.ts';
 import type { Session } from '../session.ts';
+import { correctionsOf } from '../stale/corrections.ts';
 import { StaleMarks } from '../stale/marks.ts';
 import type { Cell, CellRow } from '../types/cell.ts';
 import { ChunkReader, type StreamedChange } from './reader.ts';
@@ -23,6 +25,7 @@ const SIGNAL_WARNING = 'signal table';
 export class Snapshots implements SnapshotDatabase<Cell, StreamedChange>, Disposable {
   readonly engine: IncrementalSnapshots<Cell, StreamedChange>;
   readonly stale: StaleMarks;
+  readonly corrections: readonly Correction[];
   /**
    * The binlog stream's position tracker. It is set only at the stream's first event, because until then the stored position may belong to
    * another server.
@@ -34,6 +37,7 @@ export class Snapshots implements SnapshotDatabase<Cell, StreamedChange>, Dispos
   constructor(session: Session, catalog: Catalog) {
     this.#session = session;
     this.#catalog = catalog;
+    this.corrections = correctionsOf(session, catalog);
     this.engine = new IncrementalSnapshots(session.context, this);
     this.stale = new StaleMarks(session, this.engine);
   }

@@ -2,12 +2,12 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Config } from '../config.ts';
 import { type Column, capacityOf, type DataType } from '../ddl/index.ts';
+import { isDated } from '../types/cell.ts';
 import { createCodec } from '../types/codecs.ts';
 import { convertDefault } from '../types/defaults.ts';
 
 const INTEGER_BITS: Partial<Record<DataType, number>> = { tinyint: 8, smallint: 16, mediumint: 24, int: 32, bigint: 64 };
 
-const isDated = ({ type }: Column) => type === 'date' || type === 'datetime' || type === 'timestamp';
 const schemaOf = (column: Column, config: Config) => createCodec(column, config, () => {}).schema;
 
 /** Whether a new column is NULL in all existing rows, which is what a copy has for a field that their records lack. */
@@ -21,8 +21,8 @@ export function keepsValues(before: Column, after: Column, config: Config): bool
   if ((before.nullable && !after.nullable) || (!before.autoIncrement && after.autoIncrement)) return false;
   if (before.generated !== after.generated || before.period !== after.period) return false;
   // A date such as 0000-00-00 becomes null in a nullable column, and the default in a required one.
-  if (isDated(before) && before.nullable !== after.nullable) return false;
-  if (isDated(before) && !isDeepStrictEqual(convertDefault(before, config), convertDefault(after, config))) return false;
+  if (isDated(before.type) && before.nullable !== after.nullable) return false;
+  if (isDated(before.type) && !isDeepStrictEqual(convertDefault(before, config), convertDefault(after, config))) return false;
   return holdsAllValues(before, after) && hasSameEncoding(before, after, config);
 }
 

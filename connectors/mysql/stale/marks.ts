@@ -80,11 +80,16 @@ export class StaleMarks {
     this.#engine.markRepaired(dottedName(name), ADDED);
   }
 
+  /** Adds the marks so far to a batch. */
+  async withMarks(batch: SourceBatch): Promise<SourceBatch> {
+    return withStep(batch, await this.#engine.advance(false));
+  }
+
   /** Passes on a snapshot's batches, and stores the marks so far with the first. */
   async *storedWith(batches: AsyncIterable<SourceBatch>): AsyncGenerator<SourceBatch> {
     let isFirst = true;
     for await (const batch of batches) {
-      yield isFirst ? withStep(batch, await this.#engine.advance(false)) : batch;
+      yield isFirst ? await this.withMarks(batch) : batch;
       isFirst = false;
     }
   }

@@ -4,6 +4,8 @@
 export interface Alteration {
   readonly cause: string;
   readonly remedy: string;
+  /** Set if no setting has asked for the change, so that it fails the task by default. It completes "The column … has". */
+  readonly refusal?: string;
 }
 
 /** Called for each value that loses information when it is converted to Debezium's format. */

@@ -10,7 +10,7 @@ import type { Column, DataType } from '../ddl/table.ts';
  *   BIT                      bytes, the highest first
  *   binary strings, shapes,
  *   VECTOR, UUID, INET       bytes, as they are stored
- *   all others               the text that SELECT gives in UTC. JSON from the binlog has no spaces.
+ *   all others               the text that SELECT gives in UTC
  */
 export type Cell = null | number | bigint | string | Buffer;
 /** A row's values, in the order of the table's columns. */
@@ -22,6 +22,9 @@ const INTEGERS = ['tinyint', 'smallint', 'mediumint', 'int', 'bigint'];
 export const isShape = (type: DataType) => SHAPES.includes(type);
 export const isInteger = (type: DataType) => INTEGERS.includes(type);
 export const isBinary = (type: DataType) => /binary|blob/.test(type);
+export const isDated = (type: DataType) => type === 'date' || type === 'datetime' || type === 'timestamp';
+/** The server stores BOOLEAN as TINYINT(1), so this holds only for columns whose DDL the stream has seen. */
+export const isBoolean = ({ declaredType }: Column) => declaredType === 'BOOLEAN' || declaredType === 'BOOL';
 export const isAddress = (type: DataType) => type === 'uuid' || type === 'inet4' || type === 'inet6';
 
 export function isSameCell(a: Cell | undefined, b: Cell | undefined): boolean {

@@ -8,7 +8,7 @@ import type { Config } from '../config.ts';
 import type { Column, DataType } from '../ddl/index.ts';
 import { addressText } from './addresses.ts';
 import type { Alteration, OnAltered } from './alteration.ts';
-import { type Cell, isAddress, isBinary, isShape } from './cell.ts';
+import { type Cell, isAddress, isBinary, isBoolean, isShape } from './cell.ts';
 import { datedCodec, durationCodec } from './times.ts';
 
 /** The Connect schema for a MySQL column, and the function that converts the column's non-null values to it. */
@@ -16,9 +16,13 @@ export type CellCodec = Codec<NonNullable<Cell>>;
 
 const NEGATIVE: Alteration = {
   cause: 'is 2^63 or more, and became negative.',
-  remedy: 'Set bigint.unsigned.handling.mode=precise, and take a new snapshot.',
+  remedy: 'Remove bigint.unsigned.handling.mode, and resync the table.',
 };
-const TRUTH: Alteration = { cause: 'is neither 0 nor 1, and became true.', remedy: 'Declare the column as TINYINT.' };
+const TRUTH: Alteration = {
+  cause: 'is neither 0 nor 1, and became true.',
+  remedy: 'Declare the column as TINYINT.',
+  refusal: 'a BOOLEAN that is neither 0 nor 1.',
+};
 
 /** For each integer type, the schema type if it is signed, and if it is unsigned. */
 const INTEGERS: Partial<Record<DataType, readonly [Schema['type'], Schema['type']]>> = {
@@ -95,15 +99,15 @@ function fixedCodec({ 'decimal.handling.mode': mode }: Config, precision: number
   return { ...general, read: mode === 'string' ? (text) => text : (text) => new Decimal(BigInt(text.replace('.', '')), scale) };
 }
 
-function integerCodec({ type, unsigned, declaredType }: Column, config: Config, onAltered: OnAltered): CellCodec {
-  // The server stores BOOLEAN as TINYINT(1), so this applies only to columns whose DDL the stream has seen.
-  if (declaredType === 'BOOLEAN' || declaredType === 'BOOL')
+function integerCodec(column: Column, config: Config, onAltered: OnAltered): CellCodec {
+  const { type, unsigned } = column;
+  if (isBoolean(column))
     return codec<number>({ type: 'boolean' }, 0, (number) => {
       if (number !== 0 && number !== 1) onAltered(TRUTH);
       return number !== 0;
     });
   if (type !== 'bigint' || !unsigned) return same({ type: INTEGERS[type]?.[unsigned ? 1 : 0] ?? 'int64' }, 0);
-  if (config['bigint.unsigned.handling.mode'] === 'precise')
+  if (config['bigint.unsigned.handling.mode'] !== 'long')
     return codec<Int64>(decimalSchema(0, { 'connect.decimal.precision': '20' }), 0, (number) => new Decimal(BigInt(number), 0));
   return codec<Int64>({ type: 'int64' }, 0, (number) => {
     if (typeof number === 'number' || number < 2n ** 63n) return number;

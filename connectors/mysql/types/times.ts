@@ -11,10 +11,11 @@ import type { Alteration, OnAltered } from './alteration.ts';
 export const ZERO_DATE: Alteration = {
   cause: "is a date that no calendar has, such as 0000-00-00. It became null, or in a required column the column's default or 1970.",
   remedy: 'Store NULL or a real date.',
+  refusal: 'a date that no calendar has, such as 0000-00-00.',
 };
 const ADJUSTED: Alteration = {
   cause: 'has a year below 100, and was moved to 1970 to 2069.',
-  remedy: 'Set enable.time.adjuster=false, and take a new snapshot.',
+  remedy: 'Remove enable.time.adjuster, and resync the table.',
 };
 const DAY_MICROS = 86_400e6;
 

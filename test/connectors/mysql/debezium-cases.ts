@@ -171,6 +171,13 @@ export const changesOf = (kind: Kind) => [
   ...SCHEMA_CHANGES,
 ];
 
+/** Debezium's defaults, where ours differ. */
+export const DEBEZIUM_DEFAULTS = {
+  'bigint.unsigned.handling.mode': 'long',
+  'enable.time.adjuster': true,
+  'event.converting.failure.handling.mode': 'warn',
+};
+
 export const MODES: readonly Readonly<Record<string, string | boolean>>[] = [
   { 'skipped.operations': 'none' },
   {

@@ -6,7 +6,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { jarsOf } from '../../interop/java/jvm.ts';
 import { forget, forgetNullableDefaults, type Json, type Line, runDebezium, type Text, topicDifferences } from '../debezium.ts';
 import { connectorsIn } from '../shipped.ts';
-import { changesOf, LAST_ID, MODES, tablesOf } from './debezium-cases.ts';
+import { changesOf, DEBEZIUM_DEFAULTS, LAST_ID, MODES, tablesOf } from './debezium-cases.ts';
 import { BINLOG, type Kind, LOGIN, startMysql } from './server.ts';
 
 const TIMEOUT = '2m';
@@ -17,6 +17,8 @@ const HISTORY = { 'schema.history.internal': 'io.debezium.relational.history.Mem
 const INTENDED = [
   // Debezium drops a fraction's last zeros in a snapshot, and keeps them in the stream. A key would differ between the two.
   /\/timestamp_[36]__c: ours "(.*?)\.?0*Z", Debezium's "\1Z"$/,
+  // It prints JSON without spaces in the stream, and with them in a snapshot.
+  /\/json_c: ours "\{\\"a\\": \[1, 2\.5, .*Debezium's "\{\\"a\\":\[1,2\.5,/,
   // It rounds a REAL to 32 bits, and garbles a UUID of MariaDB that ends with a zero byte.
   /_later\/.*\/real_c\/type: ours "double", Debezium's "float"$/,
   /\/uuid_c: ours "123e4567-e89b-12d3-a456-426614174000", Debezium's "00123e45-/,
@@ -95,7 +97,13 @@ describe.each(['MySQL', 'MariaDB'] as const)('%s', (kind) => {
   test('the same changes give the same records, in each mode', async () => {
     await using opened = new AsyncDisposableStack();
     const { connect, login, sql, untilReaders, records } = await setUp(opened, kind, tablesOf(kind));
-    const configs = MODES.map((mode, at) => ({ ...login, ...mode, 'topic.prefix': `mode${at}`, 'database.server.id': 100 + at }));
+    const configs = MODES.map((mode, at) => ({
+      ...login,
+      ...DEBEZIUM_DEFAULTS,
+      ...mode,
+      'topic.prefix': `mode${at}`,
+      'database.server.id': 100 + at,
+    }));
     await using debezium = startDebezium(configs);
     const converters = { 'key.converter.replace.null.with.default': false, 'value.converter.replace.null.with.default': false };
     for (const config of configs) await connect.create(config['topic.prefix'], { ...config, ...converters });

@@ -148,7 +148,10 @@ describe.each(KINDS)('%s', (kind) => {
         CREATE TABLE b${at} (id int, k ${type} NOT NULL, \`G g\` int, PRIMARY KEY (k, \`G g\` DESC));
         INSERT INTO b${at} SELECT id + (n - 1) * ${values.length}, k, n FROM a${at}, ${numbers(2)};`;
     });
-    const { database, snapshot, changes } = await started(server(), tables.join(''), { 'incremental.snapshot.chunk.size': 1 });
+    const { database, snapshot, changes } = await started(server(), tables.join(''), {
+      'incremental.snapshot.chunk.size': 1,
+      'event.converting.failure.handling.mode': 'warn',
+    });
     const { state, reason } = await snapshot(`${database}.[ab]\\d+`);
     expect([state, reason]).toEqual(['done', undefined]);
     for (const [at, [type, values]] of keys.entries())

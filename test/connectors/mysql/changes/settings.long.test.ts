@@ -59,19 +59,69 @@ describe.each(KINDS)('with %s', (kind) => {
     expect(fields[2].parameters).toBeUndefined();
   });
 
-  it('warns of what the binlog lacks', async () => {
-    const child = 'CREATE TABLE c (id int, FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)';
-    const { validate, start, shows, sql, changes, database } = await setUp(server(), `${TABLE}; ${child}; CREATE DATABASE unlogged`);
+  const CASCADE = 'CREATE TABLE c (id int PRIMARY KEY, CONSTRAINT fk FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE)';
+
+  it('refuses the tables that the server does not log, unless the user accepts that', async () => {
+    const { validate, start, shows, database } = await setUp(server(), `${TABLE}; CREATE DATABASE unlogged`);
     const config = { 'database.include.list': `${database},unlogged` };
-    // This MySQL logs cascades.
-    const expected = [/logs no changes of unlogged/, ...(kind === 'MariaDB' ? [/foreign keys cascade to \w+\.c,/] : []), /\.c have no key/];
-    expect((await validate(config)).warnings).toEqual(expected.map((each) => expect.stringMatching(each)));
+    expect(await validate(config)).toEqual({ problems: [], warnings: [] });
+    await server().admin.query('CREATE TABLE unlogged.u (id int PRIMARY KEY)');
+    expect((await validate(config)).problems).toEqual([expect.stringContaining('logs no changes of unlogged.u')]);
     expect((await validate({ 'table.include.list': 't' })).warnings).toEqual([expect.stringMatching(/No table .* matches t\./)]);
-    await start(config);
-    await shows(...expected);
-    await sql(`INSERT INTO t VALUES (1, ''); INSERT INTO c VALUES (1); DELETE FROM t; INSERT INTO c VALUES (NULL)`);
-    const logged = kind === 'MySQL' ? ['c:1', 'd:1', 'tombstone', 'c:'] : ['c:1', 'c:'];
-    expect(brief(await changes('c', logged.length))).toEqual(logged);
+    await start({ ...config, 'event.processing.failure.handling.mode': 'warn' });
+    await shows(/logs no changes of unlogged.u/);
+  });
+
+  it('stores a table as stale before it stops because the server does not log it', async () => {
+    const { start, stop, resume, failure, connect, database } = await setUp(server(), `${TABLE}; DROP DATABASE IF EXISTS unlogged`);
+    await start({ 'database.include.list': `${database},unlogged` });
+    await stop();
+    await server().admin.query('CREATE DATABASE unlogged; CREATE TABLE unlogged.u (id int PRIMARY KEY)');
+    await resume();
+    expect(await failure()).toContain('logs no changes of unlogged.u');
+    expect((await connect.offsets(NAME)).flatMap(({ partition }) => partition['stale'] ?? [])).toEqual(['unlogged.u']);
+  });
+
+  if (kind === 'MySQL')
+    it('captures the cascades that the server logs', async () => {
+      const { start, sql, changes } = await setUp(server(), `${TABLE}; ${CASCADE}`);
+      await start();
+      await sql(`INSERT INTO t VALUES (1, ''); INSERT INTO c VALUES (1); DELETE FROM t`);
+      expect(brief(await changes('c', 3))).toEqual(['c:1', 'd:1', 'tombstone']);
+    });
+  else {
+    it.each([
+      [CASCADE, /foreign keys cascade to \w+\.c\./],
+      ['CREATE TABLE c (id int PRIMARY KEY) WITH SYSTEM VERSIONING', /a delete from \w+\.c as an update/],
+      ['CREATE TABLE c (id int PRIMARY KEY) ENGINE = MERGE', /The rows of \w+\.c belong to other tables/],
+    ])('refuses %s', async (statement, reason) => {
+      const { validate, database } = await setUp(server(), `${TABLE}; ${statement}`);
+      expect((await validate()).problems).toEqual([expect.stringMatching(reason)]);
+      expect((await validate({ 'table.exclude.list': `${database}.c` })).problems).toEqual([]);
+    });
+
+    it('stops at a new cascade, and repairs the topic once the key is gone', async () => {
+      const { start, sql, failure, stop, resume, changes } = await setUp(server(), `${TABLE}; CREATE TABLE c (id int PRIMARY KEY)`);
+      await start();
+      await sql(`INSERT INTO t VALUES (1, ''); INSERT INTO c VALUES (1)`);
+      await sql('ALTER TABLE c ADD CONSTRAINT fk FOREIGN KEY (id) REFERENCES t (id) ON DELETE CASCADE; DELETE FROM t');
+      expect(await failure()).toContain('foreign keys cascade');
+      await stop();
+      await sql('ALTER TABLE c DROP FOREIGN KEY fk');
+      await resume();
+      expect(brief(await changes('c', 3))).toEqual(['c:1', 'd:1', 'tombstone']);
+    });
+  }
+
+  it("reads a table that takes longer than the server's limit for a statement", async () => {
+    const limit = (seconds: number) =>
+      `SET GLOBAL ${kind === 'MySQL' ? `max_execution_time = ${1_000 * seconds}` : `max_statement_time = ${seconds}`}`;
+    const { start, changes, database } = await setUp(server(), `${TABLE}; INSERT INTO t SELECT n, '' FROM ${numbers(3)}`);
+    await server().admin.query(limit(0.5));
+    onTestFinished(async () => void (await server().admin.query(limit(0))));
+    const overrides = 'snapshot.select.statement.overrides';
+    await start({ [overrides]: `${database}.t`, [`${overrides}.${database}.t`]: `SELECT * FROM ${database}.t WHERE SLEEP(0.3) = 0` });
+    expect(brief(await changes('t', 3))).toEqual(['r:1', 'r:2', 'r:3']);
   });
 
   it('reads an event of several packets, and a binlog that stops having checksums', async () => {

@@ -2,9 +2,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { SEED } from '../../../seeds.ts';
-import { KINDS, setUp, withBinlog } from './scene.ts';
+import { DEBEZIUM_DEFAULTS } from '../debezium-cases.ts';
+import { KINDS, NAME, setUp, withBinlog } from './scene.ts';
 
-const EXACT = { 'decimal.handling.mode': 'string', 'bigint.unsigned.handling.mode': 'precise', 'binary.handling.mode': 'hex' };
+const EXACT = { 'decimal.handling.mode': 'string', 'binary.handling.mode': 'hex' };
 const MANY = Array.from({ length: 300 }, (_, at) => `'l${at}'`);
 
 /** Each type has literals, and the values that they must give. */
@@ -28,7 +29,8 @@ const TYPES: Record<string, readonly (readonly [string, unknown])[]> = {
   ],
   date: [
     [`'1000-01-01'`, -354_285],
-    [`'2024-00-05'`, null],
+    [`'0050-01-01'`, -701_265],
+    [`'0000-01-01'`, -719_528],
   ],
   time: [[`'-838:59:59'`, -3_020_399e6]],
   'time(1)': [[`'-00:00:00.1'`, -100_000]],
@@ -45,6 +47,8 @@ const TYPES: Record<string, readonly (readonly [string, unknown])[]> = {
     [`'l299'`, 'l299'],
     [`'wrong'`, ''],
   ],
+  "enum('😀', '?', 'a😀')": ['😀', '?', 'a😀'].map((each) => [`_utf8mb4'${each}'`, each]),
+  "set('x', '😀')": [['3', 'x,😀']],
   [`set(${MANY.slice(0, 64)})`]: [[`'l63,l0,l32'`, 'l0,l32,l63']],
 };
 const OWN_TYPES: Record<(typeof KINDS)[number], typeof TYPES> = {
@@ -90,7 +94,7 @@ describe.each(KINDS)('with %s', (kind) => {
   /** Returns the rows of `t` from a snapshot, and then from the binlog. */
   async function bothWays(columns: readonly string[], rows: readonly (readonly string[])[], config = {}) {
     const insert = `INSERT INTO t VALUES ${rows.map((row, id) => `(${id}, ${row})`)}`;
-    const create = `CREATE TABLE t (id int PRIMARY KEY, ${columns.map((type, at) => `c${at} ${type} NULL`)})`;
+    const create = `CREATE TABLE t (id int PRIMARY KEY, ${columns.map((type, at) => `c${at} ${type} NULL`)}) CHARSET utf8mb4`;
     const scene = await setUp(server(), `${create}; ${insert}`);
     await scene.start({ ...EXACT, 'skipped.operations': 'd', ...config });
     await scene.sql(`DELETE FROM t; ${insert}`);
@@ -108,7 +112,7 @@ describe.each(KINDS)('with %s', (kind) => {
     );
     const expected = rows.map((row) => row.map(([, value]) => value));
     expect({ read, streamed }).toEqual({ read: expected, streamed: expected });
-    await shows(/is a date that no calendar has/);
+    await shows();
   });
 
   it('gives random values of random types as a snapshot does', async () => {
@@ -145,10 +149,11 @@ describe.each(KINDS)('with %s', (kind) => {
 
   // MariaDB's JSON is text.
   if (kind === 'MySQL')
-    it('gives JSON with all its digits', async () => {
+    it('gives JSON as the server prints it', async () => {
       const large = `JSON_OBJECT('a', REPEAT('x', 70000), 'n', 70000, 'm', JSON_ARRAY(-70000, true))`;
       const opaque = `JSON_ARRAY(1.50, DATE '2024-02-29', CAST('-100:00:01.5' AS TIME(1)), TIMESTAMP '2024-02-29 01:02:03', x'cafe')`;
       const documents = [
+        `'[1e15, 1e14, 1.2345678901234568e17, 1.5e300, 1e-15, -1e-16, -0.0, 5e-324, 1234567890123456.7, 0.00012, 0.0, 12.5]'`,
         `'[18446744073709551615, -9223372036854775808, 1.0, -32768, 65535, 0.1, null, {}, []]'`,
         `'"\\\\u0001\\\\"é"'`,
         large,
@@ -158,19 +163,33 @@ describe.each(KINDS)('with %s', (kind) => {
         ['json'],
         documents.map((each) => [each]),
       );
-      expect(streamed).toEqual(read.map(([text]) => [String(text).replace(/([,:]) /g, '$1')]));
+      expect(streamed).toEqual(read);
     });
 
-  it("warns of the values that Debezium's defaults change, and counts them", async () => {
+  it.each([
+    ['date', `'0000-00-00'`, 'a date that no calendar has', null],
+    ['datetime NOT NULL', `'2024-00-05'`, 'a date that no calendar has', 0],
+    ['boolean', '2', 'a BOOLEAN that is neither 0 nor 1', true],
+  ])('stops at a %s of %s, until the user lets it be replaced', async (type, value, reason, replacement) => {
+    const { start, create, sql, failure, changes, connect } = await setUp(server(), '');
+    await start();
+    await sql(`CREATE TABLE t (id int PRIMARY KEY, c ${type}); INSERT INTO t VALUES (1, ${value})`);
+    expect(await failure()).toContain(`.t.c has ${reason}`);
+    await create({ 'event.converting.failure.handling.mode': 'warn' });
+    await connect.cluster.until(async () => (await connect.status(NAME)).tasks[0]?.state === 'RUNNING');
+    expect((await changes('t', 1))[0]?.after).toEqual({ id: 1, c: replacement });
+  });
+
+  it("obeys the settings that change values as Debezium's defaults do, and counts those values", async () => {
     const { streamed, validate, shows, losses } = await bothWays(
       ['bigint unsigned', 'date', 'time', 'datetime(6)', 'int DEFAULT 5'],
       [['18446744073709551615', `'0050-01-01'`, `'25:00:00'`, 'NULL', '1']],
-      { 'bigint.unsigned.handling.mode': 'long', 'time.precision.mode': 'connect' },
+      { ...DEBEZIUM_DEFAULTS, 'time.precision.mode': 'connect' },
     );
     expect(streamed).toEqual([[-1, 29_220, null, null, 1]]);
     await shows(/c0 is 2\^63 or more/, /c1 has a year below 100/, /c2 does not fit/);
     await losses('skipped 6 values');
-    const { warnings } = await validate({ 'time.precision.mode': 'connect' });
+    const { warnings } = await validate({ ...DEBEZIUM_DEFAULTS, 'time.precision.mode': 'connect' });
     expect(warnings.map((line) => line.split(':')[0])).toEqual(['bigint.unsigned.handling.mode', 'time.precision.mode']);
   });
 });

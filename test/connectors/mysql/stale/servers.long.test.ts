@@ -58,7 +58,7 @@ describe.each(KINDS)('%s', (kind) => {
   });
 
   test('keeps the records through each change of a type that counts as harmless', async () => {
-    const check = await openScene({ 'bigint.unsigned.handling.mode': 'precise' });
+    const check = await openScene({ 'event.converting.failure.handling.mode': 'warn' });
     let harmless = 0;
     for (const { types, values } of TYPES) {
       const rows = [...values, 'NULL'].map((value, id) => `(${id}, ${value})`);
