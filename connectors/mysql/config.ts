@@ -20,7 +20,7 @@ import {
 } from '../common/debezium/keys.ts';
 import { NULL_DEFAULTS_KEYS } from '../common/debezium/resync/corrections.ts';
 import { choice, flag, grouped, ignored, notEmpty, patterns, text, unsupported } from '../common/debezium/settings.ts';
-import type { SslMode } from '../common/mysql/session.ts';
+import { defaultSslMode, type SslMode } from '../common/mysql/session.ts';
 
 /** The validated values of the configuration keys that {@link SETTINGS} declares. */
 export type Config = ConfigOf<typeof SETTINGS>;
@@ -42,11 +42,14 @@ const DATABASE = grouped('Database', {
     importance: 'high',
     doc: "The connector's id as a replica. No replica and no other reader may have it. Default: a number from the connector's name.",
   },
-  'database.ssl.mode': choice(
-    ['preferred', 'disabled', 'required', 'verify_ca', 'verify_identity', 'disable', 'trust', 'verify-ca', 'verify-full'],
-    "Whether to use TLS. verify_identity checks the server's certificate and name. verify_ca skips the name if there is a trust store. " +
-      "The last four are MariaDB's names.",
-  ),
+  'database.ssl.mode': {
+    type: 'enum',
+    values: ['preferred', 'disabled', 'required', 'verify_ca', 'verify_identity', 'disable', 'trust', 'verify-ca', 'verify-full'],
+    default: null,
+    doc:
+      "Whether to use TLS. verify_identity checks the server's certificate and name. verify_ca skips the name if there is a trust store. " +
+      "The last four are MariaDB's names. Default: verify_identity, or preferred for a loopback host.",
+  },
   'database.ssl.truststore': text("The PEM file with the certificate authorities. If it is empty, Node's are used."),
   'database.ssl.keystore': text("The PEM file with the client's certificate and key."),
   'database.ssl.keystore.password': { type: 'password', default: null, doc: "The password of the client's key." },
@@ -208,7 +211,8 @@ export const SETTINGS = {
   ...TYPES,
 };
 
-export function sslModeOf({ 'database.ssl.mode': mode }: Config): SslMode {
+export function sslModeOf({ 'database.ssl.mode': mode, 'database.hostname': name }: Config): SslMode {
+  if (mode === undefined) return defaultSslMode({ name });
   return mode in MARIADB_SSL_MODES ? MARIADB_SSL_MODES[mode as keyof typeof MARIADB_SSL_MODES] : (mode as SslMode);
 }
 

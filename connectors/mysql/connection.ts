@@ -42,7 +42,9 @@ const START_SESSION = `SET SESSION time_zone = '+00:00', sql_mode = '', sql_quot
 const errorNumbers = new WeakMap<object, number>();
 
 const WORDING: ErrorWording = {
-  tlsAdvice: 'Check database.ssl.mode, database.ssl.truststore and database.ssl.keystore.',
+  tlsAdvice:
+    "Name the server's authority in database.ssl.truststore, and check database.ssl.keystore. " +
+    'Or set database.ssl.mode to required, which checks nothing, or to disabled.',
   publicKeyAdvice: 'Change database.ssl.mode, or set database.allowPublicKeyRetrieval=true.',
   answerOf(text: string, answer: ServerError): Error {
     const refused = NO_RIGHT.includes(answer.errno) ? new ConnectorError(`${text} ${RIGHTS}`, { key: 'database.user' }) : undefined;

@@ -1,8 +1,15 @@
 /** Reads a captured table for `flotilla connect verify`. */
-import { type ComparedType, ConnectorError, type SourceRecord, type SourceTable, type SourceTableContext } from 'flotilla/connect';
-import { chooseTable, createRestorer, storedTopicNames, withRequiredFields } from '../common/debezium/source-table.ts';
+import {
+  type ComparedType,
+  ConnectorError,
+  type Schema,
+  type SourceRecord,
+  type SourceTable,
+  type SourceTableContext,
+} from 'flotilla/connect';
+import { type ColumnCheck, chooseTable, planChecks, storedTopicNames, withRequiredFields } from '../common/debezium/source-table.ts';
 import type { Config } from './config.ts';
-import { Connection, qualified, type RawRow } from './connection.ts';
+import { Connection, qualified, quoted, type RawRow } from './connection.ts';
 import type { Column, DataType } from './ddl/index.ts';
 import { describeTable, listTables } from './describe.ts';
 import { Events } from './events.ts';
@@ -12,15 +19,23 @@ import { untilVisible } from './incremental/watermarks.ts';
 import { parseOffset } from './position.ts';
 import { describeServer, fetchBinlogStatus, isBefore } from './server.ts';
 import { CapturedTable } from './table.ts';
+import { isBinary, isShape } from './types/cell.ts';
 
 const BATCH_ROWS = 1_000;
-/** The types whose values a setting of the connector can alter. */
-const CHECKED_TYPES: Partial<Record<DataType, ComparedType>> = {
-  decimal: { kind: 'number' },
-  date: { kind: 'date' },
-  time: { kind: 'time' },
-  datetime: { kind: 'timestamp' },
-  timestamp: { kind: 'instant' },
+/** The types whose text means more than its characters. */
+const KINDS: Partial<Record<DataType, Exclude<ComparedType['kind'], 'list' | 'map' | 'struct'>>> = {
+  tinyint: 'number',
+  smallint: 'number',
+  mediumint: 'number',
+  int: 'number',
+  bigint: 'number',
+  decimal: 'number',
+  year: 'number',
+  json: 'json',
+  date: 'date',
+  time: 'time',
+  datetime: 'timestamp',
+  timestamp: 'instant',
 };
 
 export async function openTable(context: SourceTableContext<Config>, connector: Flavor, given: string): Promise<SourceTable> {
@@ -39,9 +54,14 @@ export async function openTable(context: SourceTableContext<Config>, connector: 
     const table = new CapturedTable(described.table, { context, config, filters, events, topics: storedTopicNames(context) });
     const origin = { time: events.readClock(), serverId: 0, gtid: null, file: '', pos: 0, thread: null, query: null };
     const source = events.source(name.database, name.name, origin, 0, 'true');
-    const restore = createRestorer(config, table, described.table.columns.map(checkedColumnOf));
+    const checked = described.table.columns.map((column, at) => ({
+      name: column.name,
+      selection: table.selections[at] as string,
+      checkOf: (schema: Schema) => checkOf(column, schema),
+    }));
+    const { selections, restore } = planChecks(config, table, checked);
     const recordOf = (row: RawRow): SourceRecord => restore(events.read(table, table.rowOfResult(row), source), row);
-    return { select: `SELECT ${table.selectList} FROM ${qualified(name)}`, recordOf };
+    return { select: `SELECT ${selections.join(', ')} FROM ${qualified(name)}`, recordOf };
   };
 
   failed.move();
@@ -75,6 +95,15 @@ export async function openTable(context: SourceTableContext<Config>, connector: 
   };
 }
 
-function checkedColumnOf({ name, type, unsigned }: Column) {
-  return { name, type: type === 'bigint' && unsigned ? CHECKED_TYPES.decimal : CHECKED_TYPES[type] };
+/** Returns how the server says what a column holds. It has no such form for a shape, a vector, or bytes that records have as text. */
+function checkOf({ name, type }: Column, schema: Schema): ColumnCheck | undefined {
+  const column = quoted(name);
+  if (isShape(type) || type === 'vector') return undefined;
+  if (type === 'bit') return { selection: `BIN(${column})`, type: { kind: 'bits' } };
+  // The server prints a FLOAT, and a DOUBLE with a declared scale, with too few digits.
+  if (type === 'float' || type === 'double')
+    return { selection: `${column} + 0e0`, type: { kind: schema.type === 'float' ? 'float' : 'number' } };
+  if (!isBinary(type)) return { selection: column, type: { kind: KINDS[type] ?? 'text' } };
+  if (schema.type !== 'bytes') return undefined;
+  return { selection: `HEX(${column})`, type: { kind: 'bytes' }, parse: (text) => Buffer.from(text, 'hex') };
 }

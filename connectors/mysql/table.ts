@@ -79,9 +79,14 @@ export class CapturedTable implements RowTable<CellRow> {
     this.valueSchema = schemas.valueSchema;
   }
 
-  /** The SELECT list for all columns. It has NULL in place of those that are not captured, so that they are not read. */
+  /** The SQL expression for each column. It is NULL for those that are not captured, so that they are not read. */
+  get selections(): string[] {
+    return this.definition.columns.map((column, at) => (this.#textReaders[at] ? selectionOf(column) : 'NULL'));
+  }
+
+  /** The SELECT list of {@link selections}. */
   get selectList(): string {
-    return this.definition.columns.map((column, at) => (this.#textReaders[at] ? selectionOf(column) : 'NULL')).join(', ');
+    return this.selections.join(', ');
   }
 
   /** The statement that reads the table for a snapshot. */

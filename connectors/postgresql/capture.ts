@@ -2,6 +2,7 @@
 import { ConnectorError, type SourceBatch, type SourceContext } from 'flotilla/connect';
 import { dotted } from '../common/debezium/filters.ts';
 import { IncrementalSnapshots } from '../common/debezium/incremental/snapshots.ts';
+import { storedRevision } from '../common/debezium/resync/corrections.ts';
 import { mayContinueFromNow } from '../common/debezium/resync/lost-position.ts';
 import { SHARED_TOPIC, type TopicNames } from '../common/debezium/topic-names.ts';
 import { describeServer, listTables, walLevelProblem } from './catalog.ts';
@@ -15,7 +16,7 @@ import { readHistory } from './history.ts';
 import { SnapshotTables } from './incremental/tables.ts';
 import { GAP, PositionLost, reportLostChanges, START_OVER, withAdvice } from './lost-position.ts';
 import { type Position, parseOffset, type TableCoverage } from './position.ts';
-import { preparePublication } from './publication/prepare.ts';
+import { narrowPublication, preparePublication } from './publication/prepare.ts';
 import { newestEntryOf, type Publication } from './publication/publication.ts';
 import { resumePosition } from './resume.ts';
 import type { Session, SlotSession } from './session.ts';
@@ -104,8 +105,14 @@ async function* captureFromOffset(
   const slot = await prepareSlot(start, found);
   const { before, after } = await preparePublication(start, position !== undefined);
   const session = withPublication(start, after);
-  const reading = await readCatalogs(session);
+  let reading = await readCatalogs(session);
   detector.begin(reading, position === undefined ? new Set() : findLateTables(reading, coverageOf(session, position, before)));
+  // The revision 0 has published all tables by default.
+  if (storedRevision(session.context) === 0 && (await narrowPublication(session, reading.publication, reading.tables))) {
+    const wide = reading;
+    reading = await readCatalogs(session);
+    detector.keepRoutes(wide, reading);
+  }
   if (hasGap) detector.loseAll(reading, GAP);
   else if (stored === undefined) await detector.loseWritten(reading);
   const from = position === undefined || config['snapshot.mode'] === 'always' ? (position?.snapshotFrom ?? 0) : position.snapshotFrom;

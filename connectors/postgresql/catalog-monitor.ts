@@ -4,8 +4,12 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import { OutageError } from 'flotilla/connect';
 import { failoverWarning } from './failover.ts';
 import { PUBLICATION_FINDINGS, publicationFindings } from './publication/findings.ts';
+import { setFullIdentities } from './publication/identity.ts';
+import { routeOf } from './publication/publication.ts';
+import { findRefusals, refuse } from './publication/refusals.ts';
 import type { Session } from './session.ts';
 import { findSlot } from './slot.ts';
 import type { StaleDetector } from './staleness/detector.ts';
@@ -17,7 +21,7 @@ const PAUSE = { factor: 50, maxMs: 60_000 };
 /** The shorter pause before a check that the detector has asked for. It bounds the cost of a table that is truncated all the time. */
 const REQUESTED_PAUSE_FACTOR = 4;
 
-/** Periodically reads the catalogs, sets or clears the warnings about the publication, and passes the reading to the stale detector. */
+/** Periodically reads the catalogs, checks the publication, and passes the reading to the stale detector. */
 export class CatalogMonitor {
   readonly #session: Session;
   readonly #detector: StaleDetector;
@@ -57,7 +61,7 @@ export class CatalogMonitor {
   /**
    * Checks the catalogs, and schedules the next check.
    * @param given A reading that has just been taken. Default: a new one.
-   * @throws PositionLost if the publication is gone.
+   * @throws PositionLost if the publication is gone; ConnectorError if the copies of a table cannot stay right
    */
   async check(given?: CatalogReading): Promise<void> {
     const { context, sql, config } = this.#session;
@@ -65,8 +69,12 @@ export class CatalogMonitor {
     const reading = given ?? (await readCatalogs(this.#session));
     const { publication, tables } = reading;
     // Recompute the findings only if something has changed, because matching many patterns against many tables is slow.
-    if (!isDeepStrictEqual(this.#seen, [publication, tables])) this.#show(reading);
-    this.#seen = [publication, tables];
+    if (!isDeepStrictEqual(this.#seen, [publication, tables])) {
+      const isMended = await this.#mend(reading);
+      this.#refuse(reading);
+      this.#show(reading);
+      this.#seen = isMended ? [publication, tables] : undefined;
+    }
     context.warn('failover', await failoverWarning(this.#session, await findSlot(sql, config)));
     const tookMs = context.clock.monotonicMs() - startMs;
     await this.#detector.compare(reading);
@@ -74,6 +82,23 @@ export class CatalogMonitor {
     const pauseMs = Math.min(PAUSE.factor * tookMs, PAUSE.maxMs);
     this.#dueMs = endMs + Math.max(pauseMs, Math.min(INTERVAL_MS, config['status.update.interval.ms']));
     this.#earliestMs = Math.min(this.#dueMs, endMs + REQUESTED_PAUSE_FACTOR * tookMs);
+  }
+
+  /** Gives a replica identity to each published table that has lost its key. Returns false if one was in use. */
+  async #mend({ publication, tables }: CatalogReading): Promise<boolean> {
+    try {
+      await setFullIdentities(this.#session, publication, tables);
+      return true;
+    } catch (error) {
+      if (error instanceof OutageError) return false;
+      throw error;
+    }
+  }
+
+  /** Leaves out the unpublished tables. Those become stale, and their resync either publishes them or stops the task. */
+  #refuse({ publication, tables }: CatalogReading): void {
+    const refusals = findRefusals(this.#session, publication, tables);
+    refuse(refusals.filter(({ table }) => table === undefined || routeOf(publication, table) !== undefined));
   }
 
   #show({ publication, tables }: CatalogReading): void {

@@ -32,6 +32,9 @@ export interface ListedTable extends TableName {
   readonly isPartitioned: boolean;
   /** Whether it has partitions, or tables that inherit from it. */
   readonly hasChildren: boolean;
+  /** Whether a foreign table is one of its partitions. */
+  readonly hasForeignPartition: boolean;
+  /** Whether only a deferrable primary key identifies its rows. */
   readonly hasDeferrableKey: boolean;
   /** True if row-level security restricts the rows that this user can read. */
   readonly hasRowSecurity: boolean;
@@ -42,6 +45,9 @@ export interface ListedTable extends TableName {
    */
   readonly isUpdated: boolean;
   readonly hasFullIdentity: boolean;
+  /** Whether the user may alter its replica identity, and nobody has set that to NOTHING. */
+  readonly mayGetIdentity: boolean;
+  readonly columnNames: readonly string[];
   /** The columns of the index that is the replica identity. */
   readonly identityColumns: readonly string[];
   /** The names of the stored generated columns. `virtualColumns` has those of the virtual ones. */
@@ -61,6 +67,10 @@ export interface ColumnType {
   readonly labels?: readonly string[];
   /** The type of the elements, if the type is an array. */
   readonly element?: ColumnType;
+  /** The character between the elements in an array's text. */
+  readonly delimiter?: string;
+  /** Set for an array that is declared with several dimensions, such as `int[][]`. PostgreSQL does not enforce that declaration. */
+  readonly isNested?: true;
 }
 
 export interface Column {
@@ -75,14 +85,14 @@ export interface Column {
 
 export interface TableDescription extends TableName {
   readonly columns: readonly Column[];
-  /** The columns of the primary key, or else of a unique index. */
+  /** The columns that identify a row. See {@link keyIndexOf}. */
   readonly key: readonly string[];
 }
 
 /** A table's column, as read from `pg_attribute`. `type` is its type's OID, and `expression` its default as SQL. */
 interface Attribute {
   readonly tableOid: number;
-  /** The number of array dimensions in the column's declaration. PostgreSQL does not enforce it. */
+  /** The number of array dimensions in the column's declaration. */
   readonly dimensions: number;
   readonly name: string;
   readonly type: number;
@@ -101,6 +111,9 @@ interface TypeRow {
   readonly base: number;
   readonly modifier: number;
   readonly element: number;
+  readonly delimiter: string;
+  /** The number of dimensions with which a domain over an array is declared. */
+  readonly dimensions: number;
   readonly labels: string[] | null;
 }
 
@@ -130,7 +143,10 @@ export async function listTables(sql: Connection): Promise<ListedTable[]> {
     'list the tables',
     `SELECT c.oid, n.oid AS "schemaOid", n.nspname AS schema, c.relname AS name, c.relkind = 'p' AS "isPartitioned",
        c.relpersistence = 'p' AS "isLogged", c.relhassubclass AS "hasChildren", row_security_active(c.oid) AS "hasRowSecurity",
-       EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indisprimary AND NOT indimmediate) AS "hasDeferrableKey",
+       (SELECT NOT own.indimmediate ${keyIndexOf('c.oid')}) IS TRUE AS "hasDeferrableKey",
+       c.relkind = 'p' AND EXISTS (SELECT FROM pg_inherits JOIN pg_foreign_table ON ftrelid = inhrelid WHERE inhparent = c.oid)
+         AS "hasForeignPartition",
+       c.relreplident <> 'n' AND pg_has_role(c.relowner, 'USAGE') AS "mayGetIdentity", ARRAY(${columns} ORDER BY attnum) AS "columnNames",
        pg_stat_get_tuples_updated(c.oid) + pg_stat_get_tuples_deleted(c.oid) > 0
          OR (c.relpages > 0 AND pg_stat_get_tuples_inserted(c.oid) = 0) AS "isUpdated", c.relreplident = 'f' AS "hasFullIdentity",
        ARRAY(${columns} AND attnum = ANY (i.indkey[0:i.indnkeyatts - 1])) AS "identityColumns",
@@ -164,11 +180,10 @@ export async function listColumns(sql: Connection, tables: readonly ListedTable[
     (byTable.get(table.oid) ?? []).map(({ name, type, modifier, isRequired, expression, dimensions }) => ({
       table,
       name,
-      type: resolve(types, type, modifier),
+      type: resolve(types, type, modifier, dimensions),
       isOptional: !isRequired,
       isIdentity: table.hasFullIdentity || table.identityColumns.includes(name),
       expression,
-      dimensions,
     })),
   );
 }
@@ -186,7 +201,8 @@ export async function describeTable(sql: Connection, table: ListedTable | Relati
   const columns = given.map(({ name, type, modifier, isIdentity }): Column => {
     const now = byName.get(name);
     const isOptional = !now?.isRequired && !sentKey.includes(name);
-    return { name, type: resolve(types, type, modifier), isIdentity, isOptional, expression: now?.type === type ? now.expression : null };
+    const same = now?.type === type ? now : undefined;
+    return { name, type: resolve(types, type, modifier, same?.dimensions), isIdentity, isOptional, expression: same?.expression ?? null };
   });
   const key = await readKey(sql, table.oid);
   const isOutdated =
@@ -196,24 +212,47 @@ export async function describeTable(sql: Connection, table: ListedTable | Relati
   return { schema: table.schema, name: table.name, columns, key: isOutdated ? sentKey : key };
 }
 
+/**
+ * The SQL condition that the column `a` of `pg_attribute` cannot have NULL. From PostgreSQL 18 on, `attnotnull` is also set for a
+ * constraint that is NOT VALID, which older rows may violate. A domain's NOT NULL does not count, because an outer join can defeat it.
+ */
+const IS_REQUIRED = `(a.attnotnull AND NOT EXISTS (
+  SELECT FROM pg_constraint WHERE conrelid = a.attrelid AND contype = 'n' AND NOT convalidated AND a.attnum = ANY (conkey)))`;
+
 function readAttributes(sql: Connection, tables: readonly { readonly oid: number }[]): Promise<Attribute[]> {
   return sql.query(
     'read the columns of a table',
     `SELECT attrelid AS "tableOid", attname AS name, atttypid AS type, atttypmod AS modifier, attndims AS dimensions,
-       attnotnull OR t.typnotnull AS "isRequired", CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS expression
-     FROM pg_attribute JOIN pg_type t ON t.oid = atttypid LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+       ${IS_REQUIRED} AS "isRequired", CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS expression
+     FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
      WHERE attrelid = ANY ($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`,
     [tables.map(({ oid }) => oid)],
   );
 }
 
-/** Returns a query for the columns of a table's primary key, or else of a unique index. `oid` is an SQL expression for the table's OID. */
+/**
+ * Returns the clauses of a query that finds the index which identifies a table's rows, as `own`. `oid` is an SQL expression for the
+ * table's OID.
+ *
+ * It is a unique index without NULL, because any number of rows may have NULL. The primary key is preferred, with two exceptions. A
+ * deferrable one comes last, because two rows may share its values for a moment. And if the replica identity is an index, the key must
+ * lie within it, because a delete has no other columns.
+ */
+function keyIndexOf(oid: string): string {
+  const columnsOf = (index: string) => `${index}.indkey[0:${index}.indnkeyatts - 1]`;
+  return `FROM pg_index own JOIN pg_class index ON index.oid = own.indexrelid
+       LEFT JOIN pg_index sent ON sent.indrelid = own.indrelid AND sent.indisreplident
+     WHERE own.indrelid = ${oid} AND own.indisunique AND own.indisvalid AND own.indpred IS NULL AND own.indexprs IS NULL
+       AND (own.indisprimary OR own.indimmediate AND NOT EXISTS (
+         SELECT FROM pg_attribute a WHERE a.attrelid = own.indrelid AND a.attnum = ANY (${columnsOf('own')}) AND NOT ${IS_REQUIRED}))
+     ORDER BY own.indimmediate DESC, ${columnsOf('own')} <@ ${columnsOf('sent')} DESC, own.indisprimary DESC, own.indisreplident DESC,
+       index.relname LIMIT 1`;
+}
+
+/** Returns a query for the columns that identify a table's rows. `oid` is an SQL expression for the table's OID. */
 export function keyQuery(oid: string): string {
-  return `SELECT ARRAY(SELECT attname::text FROM unnest(indkey) WITH ORDINALITY k(number, place), pg_attribute
-       WHERE attrelid = indrelid AND attnum = number AND place <= indnkeyatts ORDER BY place) AS names
-     FROM pg_index JOIN pg_class index ON index.oid = indexrelid
-     WHERE indrelid = ${oid} AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL
-     ORDER BY indisprimary DESC, indisreplident DESC, index.relname LIMIT 1`;
+  return `SELECT ARRAY(SELECT attname::text FROM unnest(own.indkey) WITH ORDINALITY k(number, place), pg_attribute
+       WHERE attrelid = own.indrelid AND attnum = number AND place <= own.indnkeyatts ORDER BY place) AS names ${keyIndexOf(oid)}`;
 }
 
 async function readKey(sql: Connection, oid: number): Promise<string[]> {
@@ -227,7 +266,7 @@ async function readTypes(sql: Connection, columns: readonly { readonly type: num
     `WITH RECURSIVE used(oid) AS (
        SELECT unnest($1::oid[]) UNION SELECT unnest(ARRAY[typbasetype, typelem]) FROM pg_type JOIN used USING (oid))
      SELECT t.oid, CASE WHEN typtype = 'c' THEN 'record' ELSE typname END AS name, typbasetype AS base, typtypmod AS modifier,
-       CASE WHEN typinput = 'array_in'::regproc THEN typelem ELSE 0 END AS element,
+       CASE WHEN typinput = 'array_in'::regproc THEN typelem ELSE 0 END AS element, typdelim AS delimiter, typndims AS dimensions,
        CASE WHEN typtype = 'e' THEN ARRAY(SELECT enumlabel::text FROM pg_enum WHERE enumtypid = t.oid ORDER BY enumsortorder) END AS labels
      FROM pg_type t JOIN used USING (oid)`,
     [columns.map(({ type }) => type)],
@@ -235,11 +274,12 @@ async function readTypes(sql: Connection, columns: readonly { readonly type: num
   return new Map(rows.map((row) => [row.oid, row]));
 }
 
-function resolve(types: ReadonlyMap<number, TypeRow>, oid: number, modifier: number): ColumnType {
+function resolve(types: ReadonlyMap<number, TypeRow>, oid: number, modifier: number, dimensions = 0): ColumnType {
   const row = types.get(oid);
   // The type has been dropped since the change. Its values arrive as text, so treat it as text.
   if (row === undefined) return { name: 'text', modifier: -1 };
-  if (row.base !== 0) return { ...resolve(types, row.base, row.modifier), isDomain: true };
-  if (row.element !== 0) return { name: row.name, modifier, element: resolve(types, row.element, modifier) };
-  return { name: row.name, modifier, ...(row.labels && { labels: row.labels }) };
+  if (row.base !== 0) return { ...resolve(types, row.base, row.modifier, row.dimensions), isDomain: true };
+  if (row.element === 0) return { name: row.name, modifier, ...(row.labels && { labels: row.labels }) };
+  const element = resolve(types, row.element, modifier);
+  return { name: row.name, modifier, element, delimiter: row.delimiter, ...(dimensions > 1 && { isNested: true }) };
 }

@@ -33,10 +33,14 @@ const DATABASE = grouped('Database', {
   'database.user': { type: 'string', check: notEmpty, doc: 'A user with the REPLICATION attribute, who may read the tables.' },
   'database.password': { type: 'password', default: null, importance: 'high', doc: "The user's password." },
   'database.dbname': { type: 'string', check: notEmpty, doc: 'The database whose changes are captured.' },
-  'database.sslmode': choice(
-    SSL_MODES,
-    "Whether to use TLS. verify-full checks the server's certificate and name. verify-ca skips the name if database.sslrootcert is set.",
-  ),
+  'database.sslmode': {
+    type: 'enum',
+    values: SSL_MODES,
+    default: null,
+    doc:
+      "Whether to use TLS. verify-full checks the server's certificate and name. verify-ca skips the name if database.sslrootcert is set. " +
+      'Default: verify-full, or prefer for a loopback host.',
+  },
   'database.sslrootcert': text("The file with the certificate authorities. If it is empty, Node's are used."),
   'database.sslcert': text("The file with the client's certificate."),
   'database.sslkey': text("The file with the client's key: PEM, PKCS #8, or PKCS #12 if its name ends in .p12 or .pfx."),
@@ -63,8 +67,8 @@ const REPLICATION = grouped('Replication', {
   'publication.name': { type: 'string', default: 'dbz_publication', check: notEmpty, doc: 'The publication that is read.' },
   'publication.autocreate.mode': {
     ...choice(
-      ['all_tables', 'filtered', 'no_tables', 'disabled'],
-      'How a missing publication is created. With filtered, it also gets the captured tables at each start.',
+      ['filtered', 'all_tables', 'no_tables', 'disabled'],
+      'How a missing publication is created. With filtered, it follows the captured tables, and one without a key gets REPLICA IDENTITY FULL.',
     ),
     importance: 'medium',
   },
@@ -122,24 +126,39 @@ const TYPES = grouped('Types', {
     'The form of date, time and timestamp. With adaptive, the unit is milliseconds up to a precision of 3, and otherwise microseconds.',
   ),
   'binary.handling.mode': choice(BINARY_MODES, 'The form of bytea.'),
-  'interval.handling.mode': choice(['numeric', 'string'], 'The form of interval: microseconds, or ISO 8601.'),
+  'interval.handling.mode': {
+    type: 'enum',
+    values: ['string', 'numeric'],
+    default: null,
+    doc: 'The form of interval: ISO 8601, or microseconds with 30.4375 days in a month. Default: string.',
+  },
   'hstore.handling.mode': choice(['json', 'map'], 'The form of hstore.'),
-  'money.fraction.digits': { type: 'int', default: 2, min: 0, max: 100, doc: 'The scale of money as a precise decimal.' },
-  'include.unknown.datatypes': flag(false, 'Whether a column of an unknown type is captured, as the bytes of its text.'),
+  'money.fraction.digits': {
+    type: 'int',
+    default: null,
+    min: 0,
+    max: 100,
+    doc: "The scale of money as a precise decimal. Default: the server's, and at least 2.",
+  },
+  'include.unknown.datatypes': {
+    type: 'boolean',
+    default: null,
+    doc: 'For a type that Debezium does not know, true gives the bytes of its text, and false leaves the column out. Default: its text.',
+  },
   'text.types': {
     type: 'list',
     default: [],
-    doc: "The types whose values are PostgreSQL's own text, by their names in pg_type, such as varbit,timetz,_int4.",
+    doc: "The types whose values are PostgreSQL's own text, by their names in pg_type, such as numeric,_int4.",
   },
   ...NULL_DEFAULTS_KEYS,
   'unavailable.value.placeholder': {
     type: 'string',
-    default: '__debezium_unavailable_value',
+    default: null,
     aliases: ['toasted.value.placeholder'],
-    doc: 'Stands for a large value that an update did not change, which PostgreSQL does not send. After hex: come bytes.',
+    doc: 'Stands for a large value that an update did not change. After hex: come bytes. Default: the value is read from the table.',
   },
   'event.converting.failure.handling.mode': choice(
-    ['warn', 'fail', 'skip'],
+    ['fail', 'warn', 'skip'],
     'What a value does that its schema cannot hold, such as NaN in a precise decimal. With warn and skip it becomes null.',
   ),
 });

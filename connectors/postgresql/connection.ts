@@ -23,6 +23,8 @@ const SESSION = [
   // These settings turn off timeouts that would abort a long snapshot.
   'statement_timeout=0',
   'idle_in_transaction_session_timeout=0',
+  // Make a query fail if row security would hide rows from it.
+  'row_security=off',
   // Receive warnings, because PostgreSQL 18 reports a missing publication only as one.
   'client_min_messages=warning',
   // Turn JIT off, because compiling a query of the catalogs takes longer than running it.
@@ -99,9 +101,14 @@ export class Connection implements Disposable {
     }));
   }
 
+  /** Runs a statement whose result is small, and returns its rows as text. */
+  allRows(action: string, text: string): Promise<TextRow[]> {
+    return this.#run<TextRow>(action, { text, rowMode: 'array', types: AS_TEXT });
+  }
+
   /** Runs a statement that returns at most one row, and returns that as text. */
   async firstRow(action: string, text: string): Promise<TextRow | undefined> {
-    return (await this.#run<TextRow>(action, { text, rowMode: 'array', types: AS_TEXT }))[0];
+    return (await this.allRows(action, text))[0];
   }
 
   /**

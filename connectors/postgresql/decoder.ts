@@ -9,6 +9,9 @@ import type { Relations } from './relations.ts';
 import type { StreamSession } from './stream-session.ts';
 import type { Table } from './table.ts';
 
+/** A batch ends once this many characters of large values have been read for it, which bounds its memory. */
+const MAX_RESELECTED_CHARACTERS = 8 << 20;
+
 /**
  * Turns pgoutput messages into records, and tracks the position. It is inside a transaction from BEGIN to COMMIT, and `#partial` then says
  * how far that has been processed. `#commit` never decreases, and never passes an open transaction or `#until`.
@@ -16,6 +19,8 @@ import type { Table } from './table.ts';
 export class Decoder {
   /** The commit time of the latest transaction in the last {@link decode} call, in milliseconds since 1970. Undefined if there was none. */
   lastChangeMs: number | undefined;
+  /** The messages that the last {@link decode} call has left for the next one. */
+  rest: readonly Message[] = [];
   readonly #session: StreamSession;
   readonly #relations: Relations;
   readonly #snapshotFrom: number | undefined;
@@ -54,8 +59,10 @@ export class Decoder {
   async decode(messages: readonly Message[]): Promise<SourceRecord[]> {
     const records: SourceRecord[] = [];
     this.lastChangeMs = this.#transaction?.time.ms;
-    for (const message of messages) {
-      if (this.isDone) break;
+    const maxCharacters = this.#relations.reselectedCharacters + MAX_RESELECTED_CHARACTERS;
+    let next = 0;
+    while (next < messages.length && !this.isDone && this.#relations.reselectedCharacters < maxCharacters) {
+      const message = messages[next++] as Message;
       switch (message.kind) {
         case 'BEGIN':
           if (message.commitStart >= this.#until) this.#advance(this.#until);
@@ -90,12 +97,16 @@ export class Decoder {
           }
           const count = records.length;
           const isReady = !('after' in message) || this.#relations.isReady(message);
-          this.#add(records, isReady ? message : await this.#relations.prepare(message, this.#transaction?.id ?? null));
+          const change = isReady
+            ? message
+            : await this.#relations.prepare(message, this.#transaction?.id ?? null, messagesFrom(messages, next));
+          if (change !== undefined) this.#add(records, change);
           const isSignal = this.#takeSignal(message);
           if (isSignal || records.length > count) this.#last = this.#next ?? { lsn: message.lsn };
         }
       }
     }
+    this.rest = messages.slice(next);
     return records;
   }
 
@@ -159,4 +170,9 @@ export class Decoder {
     this.#session.snapshots.signal(change.after ?? []);
     return true;
   }
+}
+
+/** Yields the messages from the index `start` on, without copying them. */
+function* messagesFrom(messages: readonly Message[], start: number): Generator<Message> {
+  for (let at = start; at < messages.length; at++) yield messages[at] as Message;
 }

@@ -1,10 +1,10 @@
-/** Warns of data that the records would lose or alter under the given configuration. */
+/** Warns of the values that the records lose or alter because of a key that the user has set. The defaults lose none. */
 
 import type { Problem } from 'flotilla/connect';
 import { dotted } from '../common/debezium/filters.ts';
 import { formatNames } from '../common/names.ts';
 import { type Column, type ColumnType, type Database, type ListedTable, listColumns } from './catalog.ts';
-import { type Config, takesSnapshots } from './config.ts';
+import type { Config } from './config.ts';
 import { createCodec, isText, type TypeOptions } from './types/index.ts';
 
 /**
@@ -13,7 +13,7 @@ import { createCodec, isText, type TypeOptions } from './types/index.ts';
  */
 interface LossCheck {
   readonly key: keyof Config;
-  affects(column: Column & { readonly dimensions: number }, options: TypeOptions): boolean;
+  affects(column: Column, options: TypeOptions): boolean;
   message(columns: string): string;
 }
 
@@ -34,8 +34,7 @@ const LOSSES: readonly LossCheck[] = [
   {
     key: 'include.unknown.datatypes',
     affects: ({ type }, options) => createCodec(type, options) === undefined,
-    message: (columns) =>
-      `Records lack ${columns}, whose type is unknown. Name the type in text.types, or set include.unknown.datatypes=true.`,
+    message: (columns) => `Records lack ${columns}, whose type Debezium does not know. Remove include.unknown.datatypes.`,
   },
   {
     key: 'decimal.handling.mode',
@@ -46,7 +45,7 @@ const LOSSES: readonly LossCheck[] = [
     key: 'money.fraction.digits',
     affects: converted(
       ({ name }, { config, moneyScale }) =>
-        name === 'money' && config['decimal.handling.mode'] === 'precise' && config['money.fraction.digits'] < moneyScale,
+        name === 'money' && config['decimal.handling.mode'] === 'precise' && (config['money.fraction.digits'] ?? moneyScale) < moneyScale,
     ),
     message: (columns) => `The amounts in ${columns} are rounded. Raise money.fraction.digits.`,
   },
@@ -69,16 +68,6 @@ const LOSSES: readonly LossCheck[] = [
     message: (columns) => `Months and days in ${columns} become microseconds, and infinity is lost. Set interval.handling.mode=string.`,
   },
   {
-    key: 'text.types',
-    affects: converted(({ name }) => name === 'varbit' || name === 'timetz'),
-    message: (columns) => `In ${columns}, a varbit loses its leading zeros and a timetz its offset. Name the type in text.types.`,
-  },
-  {
-    key: 'text.types',
-    affects: ({ type, dimensions }, options) => dimensions > 1 && createCodec(type, options)?.schema.type === 'array',
-    message: (columns) => `A record cannot hold the dimensions of ${columns}. Name the array's type, such as _int4, in text.types.`,
-  },
-  {
     key: 'decimal.handling.mode',
     affects: (column, options) =>
       column.isOptional &&
@@ -90,44 +79,12 @@ const LOSSES: readonly LossCheck[] = [
   },
 ];
 
-export const ROW_SECURITY =
-  'The snapshot has only the rows that policies show to database.user. Give it BYPASSRLS, and take a new snapshot.';
-
-export function placeholderWarning(tables: string): string {
-  const advice = 'The JDBC sink keeps the old value. For other consumers, set REPLICA IDENTITY FULL.';
-  return `An update of ${tables} has a placeholder for each large value that it left alone. ${advice}`;
-}
-
-function warningOf(key: string, names: readonly string[], message: (names: string) => string): Problem[] {
-  return names.length === 0 ? [] : [{ key, message: message(formatNames(names)) }];
-}
-
-/** Warns of the rows and values that the records would lack or alter, whether they come from a snapshot or from the stream. */
+/** Warns of the values that the records would lack or alter, whether they come from a snapshot or from the stream. */
 export async function valueLosses({ sql, server, config, filters }: Database, tables: readonly ListedTable[]): Promise<Problem[]> {
   const options = { config, moneyScale: server.moneyScale };
   const columns = (await listColumns(sql, tables)).filter(({ table, name }) => filters.column(table, name));
-  const hidden = tables.filter((table) => table.hasRowSecurity && takesSnapshots(config) && filters.snapshot(table));
-  return [
-    ...warningOf('database.user', hidden.map(dotted), (names) => `Row security applies to ${names}. ${ROW_SECURITY}`),
-    ...LOSSES.flatMap(({ key, affects, message }) => {
-      const names = columns.filter((column) => affects(column, options)).map(({ table, name }) => `${dotted(table)}.${name}`);
-      return warningOf(key, names, message);
-    }),
-  ];
-}
-
-/** Warns of unsent large values. Nearly any table could have those, so only tables that show signs of them are named. */
-export async function changeLosses({ sql }: Database, tables: readonly ListedTable[]): Promise<Problem[]> {
-  const signs = await sql.query<{ oid: number; hasLargeValues: boolean }>(
-    'look at the storage of the tables',
-    `SELECT whole.oid,
-       bool_or(c.relreplident <> 'f' AND (t.relpages > 0 OR pg_stat_get_tuples_inserted(t.oid) > 0)) AS "hasLargeValues"
-     FROM pg_class c LEFT JOIN pg_class t ON t.oid = c.reltoastrelid,
-       LATERAL (SELECT c.oid UNION SELECT relid::oid FROM pg_partition_ancestors(c.oid)) whole
-     WHERE c.relkind = 'r' AND whole.oid = ANY ($1) GROUP BY whole.oid`,
-    [tables.map(({ oid }) => oid)],
-  );
-  const byOid = new Map(signs.map((each) => [each.oid, each]));
-  const large = tables.filter(({ oid }) => byOid.get(oid)?.hasLargeValues);
-  return warningOf('unavailable.value.placeholder', large.map(dotted), placeholderWarning);
+  return LOSSES.flatMap(({ key, affects, message }) => {
+    const names = columns.filter((column) => affects(column, options)).map(({ table, name }) => `${dotted(table)}.${name}`);
+    return names.length === 0 ? [] : [{ key, message: message(formatNames(names)) }];
+  });
 }

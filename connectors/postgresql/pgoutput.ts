@@ -24,13 +24,16 @@ export interface Relation extends TableName {
   readonly columns: readonly { readonly name: string; readonly type: number; readonly modifier: number; readonly isIdentity: boolean }[];
 }
 
-export interface RowChange {
-  readonly kind: 'INSERT' | 'UPDATE' | 'DELETE';
-  readonly lsn: Int64;
-  readonly oid: number;
+export interface ChangedRows {
   /** The old row, if the server sent it. Only the columns of the replica identity are set. */
   readonly before: Tuple | undefined;
   readonly after: Tuple | undefined;
+}
+
+export interface RowChange extends ChangedRows {
+  readonly kind: 'INSERT' | 'UPDATE' | 'DELETE';
+  readonly lsn: Int64;
+  readonly oid: number;
 }
 
 /** A change in the replication stream: to a row, a TRUNCATE of the tables with these OIDs, or a message from `pg_logical_emit_message`. */

@@ -2,13 +2,22 @@
 import { isDeepStrictEqual } from 'node:util';
 import { dotted } from '../common/debezium/filters.ts';
 import { describeTable } from './catalog.ts';
-import type { Relation, RowChange, Tuple } from './pgoutput.ts';
-import { reselect, warnOfLostValues } from './reselect.ts';
+import type { ChangedRows, Message, Relation, RowChange, Tuple } from './pgoutput.ts';
+import { type PartialRow, type Reselected, reselect } from './reselect.ts';
 import { typeRedefined } from './staleness/differences.ts';
 import type { StreamSession } from './stream-session.ts';
 import { fillUnsentValues, Table, widenDescription } from './table.ts';
 
+/** A captured table, as the stream describes it and as its records do. */
+interface KnownTable {
+  readonly relation: Relation;
+  readonly table: Table;
+}
+
 const VISIBILITY = { tries: 250, pauseMs: 20 };
+/** The large values of this many rows are read at once, or of fewer rows if they would have more characters than this. */
+const RESELECT = { rows: 256, characters: 4 << 20 };
+const UNREAD = { reason: 'The large values of an update could not be read from the table.' };
 
 /**
  * The captured tables by OID, as the stream's latest Relation messages describe them. The server sends such a message before a table's
@@ -17,12 +26,18 @@ const VISIBILITY = { tries: 250, pauseMs: 20 };
 export class Relations {
   /** How many updates lacked large (TOAST) values that had to be read from the table. */
   reselected = 0;
+  /** How many characters the rows of those updates had. */
+  reselectedCharacters = 0;
   /** The signal table's OID, once the server has described it. */
   signalTable: number | undefined;
   readonly #session: StreamSession;
-  readonly #known = new Map<number, { readonly relation: Relation; readonly table: Table }>();
-  /** The last transaction that `#untilVisible` waited for, and whether it became visible to queries. */
-  #awaited: { readonly txId: number | null; readonly isVisible: boolean } | undefined;
+  readonly #known = new Map<number, KnownTable>();
+  /** The rows that were read for updates which have yet to be prepared. */
+  readonly #readAhead = new WeakMap<RowChange, Reselected>();
+  /** How many rows to read at once, by the table's OID. It follows the size of the table's values. */
+  readonly #rowsPerRead = new Map<number, number>();
+  /** The last transactions that `#untilVisible` waited for, and whether they became visible to queries. */
+  #awaited: { readonly txIds: readonly (number | null)[]; readonly isVisible: boolean } | undefined;
 
   constructor(session: StreamSession) {
     this.#session = session;
@@ -34,23 +49,24 @@ export class Relations {
   }
 
   /**
-   * Handles a Relation message, which the server sends before a table's first change and whenever the table may have been altered. If `row`
-   * is given, the table's NOT NULL constraints and enum labels are relaxed so that the row fits.
+   * Handles a Relation message, which the server sends before a table's first change and whenever the table may have been altered. If
+   * `rows` are given, the table's NOT NULL constraints and enum labels are relaxed so that they fit.
    */
-  async learn(relation: Relation, txId: number | null, row?: Tuple): Promise<void> {
+  async learn(relation: Relation, txId: number | null, rows?: ChangedRows): Promise<void> {
     const { sql, filters, log, warn, snapshots, detector } = this.#session;
     snapshots.spoil(dotted(relation));
     if (filters.signals(relation)) this.signalTable = relation.oid;
     else if (this.signalTable === relation.oid) this.signalTable = undefined;
     if (!filters.table(relation)) return void this.#known.delete(relation.oid);
-    await this.#untilVisible(txId);
+    await this.#untilVisible([txId]);
     const current = await describeTable(sql, relation);
+    const row = rows?.after;
     const outdated = row && current.columns.find(({ type }, at) => typeof row[at] === 'string' && type.labels?.includes(row[at]) === false);
     if (outdated !== undefined) detector.observer.contradict(relation.oid, { reason: typeRedefined(outdated.name) }, txId);
     // The row may have a new enum label, which must be in the fingerprint before it can be renamed.
     else if (row !== undefined) detector.requestReading();
     const old = this.get(relation.oid);
-    const description = row === undefined || old === undefined ? current : widenDescription(current, old.description, row);
+    const description = rows === undefined || old === undefined ? current : widenDescription(current, old.description, rows);
     // Reuse the Table if nothing has changed, because converters cache their work by the identity of a schema object.
     const table = old !== undefined && isDeepStrictEqual(old.description, description) ? old : new Table(description, this.#session);
     this.#known.set(relation.oid, { relation, table });
@@ -64,29 +80,86 @@ export class Relations {
    * Returns true if a change can be turned into records as it is. If false, pass it through {@link prepare} first, which queries the
    * database.
    */
-  isReady({ oid, before, after }: RowChange): boolean {
-    const table = this.get(oid);
-    return (
-      table === undefined ||
-      after === undefined ||
-      (table.fits(after) && table.lostValues(before, after, this.#mayEscape(table)).length === 0)
-    );
+  isReady(change: RowChange): boolean {
+    const table = this.get(change.oid);
+    return table === undefined || (fits(table, change) && this.#partialRowOf(table, change) === undefined);
   }
 
-  /** Fetches the unsent large values that a change needs, and updates its table's description if the row does not fit. */
-  async prepare(change: RowChange, txId: number | null): Promise<RowChange> {
+  /**
+   * Fetches the unsent large values that a change needs, and updates its table's description if the rows do not fit.
+   *
+   * If the values are no longer in the table, the update gets no record, because one without them would be false. Only the delete of an
+   * old key is then left of it. Otherwise this returns undefined.
+   * @param following The messages after the change. The values for their updates are read with the same query.
+   */
+  async prepare(change: RowChange, txId: number | null, following: Iterable<Message>): Promise<RowChange | undefined> {
     const known = this.#known.get(change.oid);
-    if (known === undefined || change.after === undefined) return change;
-    let after = fillUnsentValues(change.before, change.after);
-    const lost = known.table.lostValues(change.before, after, this.#mayEscape(known.table));
-    if (lost.length > 0) {
-      if (await this.#untilVisible(txId)) after = await reselect(this.#session, known.relation, after, lost);
-      else warnOfLostValues(this.#session, known.relation, 'Its commit was still waiting for a synchronous standby.');
+    if (known === undefined) return change;
+    const partial = this.#partialRowOf(known.table, change);
+    let prepared = change;
+    if (partial !== undefined) {
+      if (!this.#readAhead.has(change)) await this.#read(known, change, txId, following);
+      const found = this.#readAhead.get(change) as Reselected;
+      this.#readAhead.delete(change);
       this.reselected++;
+      if (typeof found === 'string') return this.#dropUpdate(known, { ...change, after: partial.row }, found, txId);
+      this.reselectedCharacters += lengthOf(found);
+      prepared = { ...change, after: found };
     }
-    // Describe the table again if the row does not fit. The server sends no Relation message when an enum or a NOT NULL constraint changes.
-    if (!known.table.fits(after)) await this.learn(known.relation, txId, after);
-    return { ...change, after };
+    // Describe the table again if a row does not fit. The server sends no Relation message when an enum or a NOT NULL constraint changes.
+    if (!fits(known.table, prepared)) await this.learn(known.relation, txId, prepared);
+    return prepared;
+  }
+
+  /** Returns a change's new row if it lacks values that its record needs. */
+  #partialRowOf(table: Table, { before, after }: RowChange): PartialRow | undefined {
+    if (after === undefined) return undefined;
+    const places = table.lostValues(before, after, this.#mayEscape(table));
+    return places.length === 0 ? undefined : { row: fillUnsentValues(before, after), places };
+  }
+
+  /** Reads the large values for a change, and for the table's next updates, into `#readAhead`. */
+  async #read({ relation, table }: KnownTable, first: RowChange, txId: number | null, following: Iterable<Message>): Promise<void> {
+    const limit = this.#rowsPerRead.get(relation.oid) ?? 1;
+    const rows = new Map([[first, this.#partialRowOf(table, first) as PartialRow]]);
+    const txIds = [txId];
+    for (const message of following) {
+      if (rows.size >= limit || (message.kind === 'RELATION' && message.oid === relation.oid)) break;
+      if (message.kind === 'BEGIN') txIds.push(message.txId);
+      if (message.kind !== 'UPDATE' || message.oid !== relation.oid) continue;
+      const partial = this.#partialRowOf(table, message);
+      if (partial !== undefined) rows.set(message, partial);
+    }
+    const identity = relation.columns.filter(({ isIdentity }) => isIdentity).map(({ name }) => name);
+    const key = relation.identity === 'f' ? table.description.key : identity;
+    // Until a commit is visible, a query would find the values from before it.
+    const isReadable = key.length > 0 && (await this.#untilVisible(txIds));
+    const results = isReadable ? await reselect(this.#session.sql, relation, key, [...rows.values()]) : [];
+    let characters = 1;
+    for (const [at, change] of [...rows.keys()].entries()) {
+      const found = results[at] ?? 'altered';
+      this.#readAhead.set(change, found);
+      if (typeof found !== 'string') characters += lengthOf(found);
+    }
+    const fitting = Math.ceil((rows.size * RESELECT.characters) / characters);
+    this.#rowsPerRead.set(relation.oid, Math.min(RESELECT.rows, 4 * limit, fitting));
+  }
+
+  /** Counts an update that gets no record, and returns the delete of its old key, if it has changed the key. */
+  #dropUpdate({ relation, table }: KnownTable, change: RowChange, why: 'gone' | 'altered', txId: number | null): RowChange | undefined {
+    const { detector, reportLoss } = this.#session;
+    const { before, after = [] } = change;
+    detector.observer.change(relation.oid, table, txId);
+    // A row that is gone has a later change in the stream. For any other, only a resync brings the update.
+    if (why === 'altered') detector.observer.contradict(relation.oid, UNREAD, txId);
+    reportLoss({
+      kind: 'ignored',
+      place: dotted(relation),
+      cause: 'An update gave no record, because its unchanged large values were no longer in the table.',
+      remedy: 'Copies end up right. For a record of every update, set REPLICA IDENTITY FULL.',
+    });
+    const isMoved = before !== undefined && table.hasOldKey && !table.isSameKey(before, after);
+    return isMoved ? { ...change, kind: 'DELETE', after: undefined } : undefined;
   }
 
   /**
@@ -99,17 +172,26 @@ export class Relations {
   }
 
   /**
-   * Waits up to five seconds until queries can see a streamed transaction, and returns whether they can. A commit is in the WAL before its
-   * tables and types are visible, which can take a while with a synchronous standby.
+   * Waits up to five seconds until queries can see streamed transactions, and returns whether they can. A commit is in the WAL before its
+   * rows, tables and types are visible, which can take a while with a synchronous standby.
    */
-  async #untilVisible(txId: number | null): Promise<boolean> {
-    if (this.#awaited?.txId === txId) return this.#awaited.isVisible;
+  async #untilVisible(txIds: readonly (number | null)[]): Promise<boolean> {
+    const awaited = this.#awaited;
+    if (awaited !== undefined && txIds.every((txId) => awaited.txIds.includes(txId))) return awaited.isVisible;
     const { sql, context } = this.#session;
-    const query = `SELECT FROM pg_locks WHERE locktype = 'transactionid' AND granted AND transactionid::text = $1`;
+    const query = `SELECT FROM pg_locks WHERE locktype = 'transactionid' AND granted AND transactionid::text = ANY ($1)`;
     let tries = 0;
-    for (; tries < VISIBILITY.tries && (await sql.query('wait for a commit', query, [txId])).length > 0; tries++)
+    for (; tries < VISIBILITY.tries && (await sql.query('wait for a commit', query, [txIds])).length > 0; tries++)
       await context.sleep(VISIBILITY.pauseMs);
-    this.#awaited = { txId, isVisible: tries < VISIBILITY.tries };
+    this.#awaited = { txIds, isVisible: tries < VISIBILITY.tries };
     return this.#awaited.isVisible;
   }
+}
+
+function fits(table: Table, { before, after }: ChangedRows): boolean {
+  return (after === undefined || table.fits(after)) && (before === undefined || table.fits(before, true));
+}
+
+function lengthOf(row: Tuple): number {
+  return row.reduce((length, text) => length + (text?.length ?? 0), 0);
 }

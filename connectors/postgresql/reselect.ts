@@ -1,41 +1,64 @@
-/** Fetches large (TOAST) values that an update did not send, in the cases where consumers cannot take them from an earlier record. */
+/**
+ * Reads the large (TOAST) values that updates left unchanged, because PostgreSQL does not send those. They come from the table's current
+ * rows. If a row has changed or gone since, a later change in the stream says so, and the last change of a row always finds its values.
+ */
 import { ConnectorError } from 'flotilla/connect';
 import { dotted } from '../common/debezium/filters.ts';
-import { literal, qualified, quoted } from './connection.ts';
+import { type Connection, literal, qualified, quoted, stateOf } from './connection.ts';
+import { addOperatorSchemas, describeKey, termOf } from './incremental/paging.ts';
 import type { Relation, Tuple } from './pgoutput.ts';
-import type { Session } from './session.ts';
 
-/**
- * Fills the columns at the indexes `places` from the table's current row. If the row has changed or been deleted since, a later change
- * corrects that, so copies still end up right.
- */
-export async function reselect(session: Session, relation: Relation, row: Tuple, places: readonly number[]): Promise<Tuple> {
-  const wanted = relation.columns.filter((_, at) => places.includes(at));
-  const conditions = relation.columns.flatMap(({ name, isIdentity }, at) =>
-    isIdentity ? `${quoted(name)} = ${literal(row[at] ?? '')}` : [],
-  );
-  // Leave out tables that inherit from this one, because they may have the same key. Partitions are included.
-  conditions.push(`(tableoid = ${relation.oid} OR pg_partition_root(tableoid) IS NOT NULL)`);
-  const hasSameTypes = wanted.map(({ name, type }) => `pg_typeof(${quoted(name)})::oid = ${type}`).join(' AND ');
-  const columns = [...wanted.map(({ name }) => quoted(name)), hasSameTypes].join(', ');
-  const query = `SELECT found.*, row_security_active(${relation.oid}::oid)
-    FROM (SELECT) one LEFT JOIN (SELECT ${columns} FROM ${qualified(relation)} WHERE ${conditions.join(' AND ')} LIMIT 1) found ON true`;
-  let reason: string;
-  try {
-    const found = (await session.sql.firstRow('read them again', query)) ?? [];
-    const [isUsable, mayBeHidden] = found.slice(-2);
-    if (isUsable === 't') return row.map((text, at) => (places.includes(at) ? found[places.indexOf(at)] : text));
-    if (isUsable === null && mayBeHidden !== 't') return row;
-    reason = isUsable === null ? 'Row security may hide the row.' : 'Their type has changed since.';
-  } catch (error) {
-    if (!(error instanceof ConnectorError)) throw error;
-    reason = error.message;
-  }
-  warnOfLostValues(session, relation, reason);
-  return row;
+/** The new row of an update, and the indexes of the values that it lacks. */
+export interface PartialRow {
+  readonly row: Tuple;
+  readonly places: readonly number[];
 }
 
-export function warnOfLostValues({ warn }: Session, relation: Relation, reason: string): void {
-  const advice = 'Set REPLICA IDENTITY FULL, and take a new snapshot.';
-  warn(`large-values ${relation.oid}`, `An update of ${dotted(relation)} lacks large values. ${reason} ${advice}`);
+/** A row with all its values. `gone` means that no row has its key now, and `altered` that the table has another definition. */
+export type Reselected = Tuple | 'gone' | 'altered';
+
+const INSUFFICIENT_PRIVILEGE = '42501';
+
+/**
+ * Completes rows of one table with a single query, and returns a result for each.
+ * @param key The columns that identify a row.
+ * @throws ConnectorError if the user may not read every row of the table
+ */
+export async function reselect(
+  sql: Connection,
+  relation: Relation,
+  key: readonly string[],
+  rows: readonly PartialRow[],
+): Promise<Reselected[]> {
+  try {
+    return await selectRows(sql, relation, key, rows);
+  } catch (error) {
+    if (!(error instanceof ConnectorError) || stateOf(error) === INSUFFICIENT_PRIVILEGE) throw error;
+    // The query names a table, a column or a type as it was at the time of the change.
+    return rows.map(() => 'altered');
+  }
+}
+
+async function selectRows(sql: Connection, relation: Relation, names: readonly string[], rows: readonly PartialRow[]) {
+  const { oid, columns } = relation;
+  const key = await describeKey(sql, relation, names);
+  await addOperatorSchemas(sql, key);
+  const keyAt = names.map((name) => columns.findIndex((column) => column.name === name));
+  const keyOf = ({ row }: PartialRow) => key.map(({ type }, at) => `${literal(row[keyAt[at] as number] ?? '')}::${type}`);
+  const given = rows.map((row, number) => `(${number}, ${keyOf(row)})`);
+  const places = [...new Set(rows.flatMap((row) => row.places))];
+  const wanted = places.flatMap((at) => columns[at] ?? []);
+  const hasSameTypes = wanted.map(({ name, type }) => `pg_typeof(${quoted(name)})::oid = ${type}`).join(' AND ');
+  // The condition on `tableoid` leaves out the tables that inherit from this one, which may have the same key. It keeps partitions.
+  const query = `SELECT given.column1, found.* FROM (VALUES ${given}) given, LATERAL (
+    SELECT ${hasSameTypes}, ${wanted.map(({ name }) => quoted(name))} FROM ${qualified(relation)} stored
+    WHERE (${key.map((column) => `stored.${termOf(column)}`)}) = (${key.map((_, at) => `given.column${at + 2}`)})
+      AND (tableoid = ${oid} OR pg_partition_root(tableoid) IS NOT NULL) LIMIT 1) found`;
+  const results: Reselected[] = rows.map(() => 'gone');
+  for (const [number, isUsable, ...texts] of await sql.allRows(`read the large values of ${dotted(relation)}`, query)) {
+    const partial = rows[Number(number)] as PartialRow;
+    const complete = partial.row.map((text, at) => (partial.places.includes(at) ? texts[places.indexOf(at)] : text));
+    results[Number(number)] = isUsable === 't' ? complete : 'altered';
+  }
+  return results;
 }

@@ -6,8 +6,8 @@ import { overrideOf } from '../common/debezium/keys.ts';
 import { repeatsOf, SnapshotMarks } from '../common/debezium/marks.ts';
 import { describeTable, type ListedTable, listTables, withoutOverlap } from './catalog.ts';
 import { type Connection, qualified, quoted, stateOf, type TextRow } from './connection.ts';
-import { ROW_SECURITY } from './losses.ts';
 import { type PositionOrigin, toOffset } from './position.ts';
+import { findRowSecurity, refuse } from './publication/refusals.ts';
 import type { Session } from './session.ts';
 import { SnapshotPages } from './snapshot-pages.ts';
 import type { Fingerprints } from './staleness/stored.ts';
@@ -37,6 +37,7 @@ export async function* readSnapshot(session: Session, snapshot: Snapshot): Async
   const { config, filters, events, partition, log } = session;
   const captured = withoutOverlap((await listTables(reader)).filter(filters.table), isViaRoot);
   const tables = captured.filter((table) => table.oid >= from && filters.snapshot(table));
+  refuse(findRowSecurity(tables));
   if (config['snapshot.locking.mode'] === 'shared') for (const table of tables) await lock(reader, table);
   log.info('postgresql.snapshot-started', { tables: tables.length });
   const begun = tables.find(({ oid }) => oid === from);
@@ -55,7 +56,6 @@ export async function* readSnapshot(session: Session, snapshot: Snapshot): Async
   });
   for (const listed of tables) {
     await lock(reader, listed);
-    warnOfRowSecurity(session, listed);
     const table = new Table(await describeTable(reader, listed), session);
     const rows = reader.rows(`read ${dotted(listed)}`, selectOf(session, listed, table)).batches(config['max.batch.size']);
     for await (const records of pages.of(table, rows)) {
@@ -65,12 +65,6 @@ export async function* readSnapshot(session: Session, snapshot: Snapshot): Async
   }
   yield batchOf(pages.end());
   log.info('postgresql.snapshot-completed', { tables: tables.length });
-}
-
-export function warnOfRowSecurity({ log, warn }: Session, table: ListedTable): void {
-  if (!table.hasRowSecurity) return;
-  log.warn('postgresql.row-security', { table: dotted(table), advice: ROW_SECURITY });
-  warn(`row-security ${table.oid}`, `Row security applies to ${dotted(table)}. ${ROW_SECURITY}`);
 }
 
 /**

@@ -1,8 +1,9 @@
 /** Reads a captured table for `flotilla connect verify`. */
-import type { ComparedType, SourceRecord, SourceTable, SourceTableContext } from 'flotilla/connect';
+import type { Schema, SourceRecord, SourceTable, SourceTableContext } from 'flotilla/connect';
 import { dotted } from '../common/debezium/filters.ts';
-import { chooseTable, createRestorer, storedTopicNames, withRequiredFields } from '../common/debezium/source-table.ts';
-import { type Column, describeServer, describeTable, listTables, withoutOverlap } from './catalog.ts';
+import { chooseTable, planChecks, storedTopicNames, withRequiredFields } from '../common/debezium/source-table.ts';
+import { describeServer, describeTable, listTables, withoutOverlap } from './catalog.ts';
+import { checkOf } from './checks.ts';
 import type { Config } from './config.ts';
 import { Connection, quoted, type TextRow } from './connection.ts';
 import { Events } from './events.ts';
@@ -10,18 +11,11 @@ import { buildFilters } from './filters.ts';
 import { Watermarks } from './incremental/watermarks.ts';
 import { parseOffset } from './position.ts';
 import { readPublication } from './publication/publication.ts';
+import { findRowSecurity, refuse } from './publication/refusals.ts';
 import { sourceOf } from './snapshot.ts';
 import { Table } from './table.ts';
 
 const BATCH_ROWS = 1_000;
-/** The types whose values a setting of the connector can alter. */
-const CHECKED_TYPES = new Map<string, ComparedType>([
-  ['numeric', { kind: 'number' }],
-  ['date', { kind: 'date' }],
-  ['time', { kind: 'time' }],
-  ['timestamp', { kind: 'timestamp' }],
-  ['timestamptz', { kind: 'instant' }],
-]);
 
 export async function openTable(context: SourceTableContext<Config>, given: string): Promise<SourceTable> {
   using failed = new DisposableStack();
@@ -34,7 +28,8 @@ export async function openTable(context: SourceTableContext<Config>, given: stri
   const isViaRoot = publication?.isViaRoot ?? config['publish.via.partition.root'];
   const listed = chooseTable(withoutOverlap((await listTables(sql)).filter(filters.table), isViaRoot), dotted, given);
   const action = `read ${dotted(listed)}`;
-  const problems = new Set(listed.hasRowSecurity ? [`Row security may hide rows of ${dotted(listed)} from the connector's user.`] : []);
+  refuse(findRowSecurity([listed]));
+  const problems = new Set<string>();
 
   /** Fetches the table's current definition. Returns the query for its rows, and the function that makes a row's record. */
   const prepare = async () => {
@@ -45,10 +40,14 @@ export async function openTable(context: SourceTableContext<Config>, given: stri
       if (!table.used.has(at) && filters.column(description, name))
         problems.add(`The column ${name} was not compared, because the connector leaves out its type ${type.name}.`);
     const source = events.source(description, { id: null, time: events.readClock(), previous: null }, 0, 'true');
-    const restore = createRestorer(config, table, columns.map(checkedColumnOf));
-    const list = columns.map(({ name }, at) => (table.used.has(at) ? quoted(name) : 'NULL'));
+    const checked = columns.map(({ name, type }, at) => ({
+      name,
+      selection: table.used.has(at) ? quoted(name) : 'NULL',
+      checkOf: (schema: Schema) => checkOf(quoted(name), type, schema, config),
+    }));
+    const { selections, restore } = planChecks(config, table, checked);
     return {
-      select: `SELECT ${list.join(', ')} FROM ${sourceOf(listed)}`,
+      select: `SELECT ${selections.join(', ')} FROM ${sourceOf(listed)}`,
       nulls: columns.map(() => null),
       recordOf: (row: TextRow): SourceRecord => restore(events.read(table, row, source), row),
     };
@@ -83,8 +82,4 @@ export async function openTable(context: SourceTableContext<Config>, given: stri
     },
     [Symbol.dispose]: sql.close,
   };
-}
-
-function checkedColumnOf({ name, type }: Column) {
-  return { name, type: type.element === undefined ? CHECKED_TYPES.get(type.name) : undefined };
 }

@@ -45,7 +45,7 @@ export async function* streamChanges(session: StreamSession, from: Position, unt
   if (detector.isPending) replication.ping();
   // Let a waiting `connect resync --all` also cover the dropped tables that the first reading of the catalogs is about to mark.
   let holdsSignals = detector.isPending && (await isResyncOfAllPending(context));
-  for await (const messages of replication.batches()) {
+  for await (const messages of withRest(replication.batches(), decoder)) {
     const now = events.readClock();
     const nowMs = context.clock.monotonicMs();
     const { reselected } = relations;
@@ -75,6 +75,14 @@ export async function* streamChanges(session: StreamSession, from: Position, unt
       yield withStep(batchOf(records, position), step);
     }
     if (decoder.isDone) return;
+  }
+}
+
+/** Yields each batch of messages, and then whatever the decoder has left of it. */
+async function* withRest(batches: AsyncIterable<readonly Message[]>, decoder: Decoder): AsyncGenerator<readonly Message[]> {
+  for await (const batch of batches) {
+    yield batch;
+    while (decoder.rest.length > 0) yield decoder.rest;
   }
 }
 

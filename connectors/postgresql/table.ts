@@ -9,8 +9,7 @@ import type { Column, TableDescription } from './catalog.ts';
 import type { Config } from './config.ts';
 import { SOURCE } from './envelope.ts';
 import type { Filters } from './filters.ts';
-import { placeholderWarning } from './losses.ts';
-import type { Tuple } from './pgoutput.ts';
+import type { ChangedRows, Tuple } from './pgoutput.ts';
 import { convertDefault } from './types/defaults.ts';
 import { createCodec, placeholderOf, type TypeOptions } from './types/index.ts';
 
@@ -30,8 +29,17 @@ interface FieldReader {
   readonly read: Codec['read'];
   /** The value to use for NULL, and for a column that an old row lacks. */
   readonly absent: Value;
-  /** The value to use for a large value that was not sent. Undefined if the schema cannot hold a placeholder. */
+  /** The value to use for a large value that was not sent. Undefined if the value must be read from the table. */
   readonly placeholder: Value | undefined;
+}
+
+/** What the catalogs say about the values of the column with the index `at`. */
+interface Constraint {
+  readonly at: number;
+  readonly isRequired: boolean;
+  readonly isIdentity: boolean;
+  /** The labels, if the column is an enum. */
+  readonly labels: ReadonlySet<string> | undefined;
 }
 
 const NONE: readonly number[] = [];
@@ -54,9 +62,8 @@ export class Table implements RowTable<Tuple> {
   readonly #row: readonly FieldReader[];
   readonly #emptyKey: Struct;
   readonly #emptyRow: Struct;
-  readonly #constrained: readonly { readonly at: number; readonly isRequired: boolean; readonly labels: Set<string> | undefined }[];
+  readonly #constrained: readonly Constraint[];
   readonly #warned = new Set<FieldReader>();
-  #hasSentPlaceholder = false;
 
   constructor(description: TableDescription, options: TableOptions) {
     const { config, filters } = options;
@@ -80,7 +87,12 @@ export class Table implements RowTable<Tuple> {
     this.#emptyKey = emptyOf(this.#key);
     this.#emptyRow = emptyOf(this.#row);
     this.#constrained = readers
-      .map(({ at, column: { isOptional, type } }) => ({ at, isRequired: !isOptional, labels: type.labels && new Set(type.labels) }))
+      .map(({ at, column: { isOptional, isIdentity, type } }) => ({
+        at,
+        isRequired: !isOptional,
+        isIdentity,
+        labels: type.labels && new Set(type.labels),
+      }))
       .filter(({ isRequired, labels }) => isRequired || labels);
     this.used = new Set(readers.map(({ at }) => at));
     this.hasOldKey = this.#key.every(({ column }) => column.isIdentity);
@@ -108,11 +120,13 @@ export class Table implements RowTable<Tuple> {
   }
 
   /**
-   * Whether a new row fits this description. It does not if it has NULL in a required column or an unknown enum label, which means that the
+   * Whether a row fits this description. It does not if it has NULL in a required column or an unknown enum label, which means that the
    * catalogs were different when it was written.
+   * @param isOld Whether it is the old row of a change, which has only the columns of the replica identity.
    */
-  fits(tuple: Tuple): boolean {
-    for (const { at, isRequired, labels } of this.#constrained) {
+  fits(tuple: Tuple, isOld = false): boolean {
+    for (const { at, isRequired, isIdentity, labels } of this.#constrained) {
+      if (isOld && !isIdentity) continue;
       const text = tuple[at];
       if (text === null ? isRequired : text !== undefined && labels?.has(text) === false) return false;
     }
@@ -120,15 +134,17 @@ export class Table implements RowTable<Tuple> {
   }
 
   /**
-   * Returns the indexes of the large (TOAST) values that an update did not send and that must be read from the table. That is needed if the
-   * row's key has changed, so that consumers have no earlier value, or if the column's schema cannot hold a placeholder. `mayBeNew` means
-   * that consumers may lack the row even though its key is unchanged.
+   * Returns the indexes of the large (TOAST) values that an update did not send and that must be read from the table. A configured
+   * placeholder stands for one only if the row's key is unchanged, so that consumers have the earlier value. `mayBeNew` means that they
+   * may lack the row even so.
    */
   lostValues(before: Tuple | undefined, sent: Tuple, mayBeNew: boolean): readonly number[] {
     if (!sent.includes(undefined)) return NONE;
     const after = fillUnsentValues(before, sent);
     const isMoved = mayBeNew || (before !== undefined && this.hasOldKey && !this.isSameKey(before, after));
-    return this.#row.filter(({ at, placeholder }) => after[at] === undefined && (isMoved || placeholder === undefined)).map(({ at }) => at);
+    const unsent = this.#row.filter(({ at, placeholder }) => after[at] === undefined && (isMoved || placeholder === undefined));
+    const inKey = this.#key.filter(({ at }) => after[at] === undefined);
+    return [...unsent, ...inKey].map(({ at }) => at);
   }
 
   #read(readers: readonly FieldReader[], empty: Struct, tuple: Tuple): Struct {
@@ -137,21 +153,14 @@ export class Table implements RowTable<Tuple> {
     for (const reader of readers) {
       const text = tuple[reader.at];
       try {
-        struct[reader.name] = typeof text === 'string' ? reader.read(text) : text === null ? reader.absent : this.#unsent(reader);
+        struct[reader.name] =
+          typeof text === 'string' ? reader.read(text) : text === null ? reader.absent : (reader.placeholder ?? reader.absent);
       } catch (error) {
         if (!(error instanceof UnfitValueError)) throw error;
         this.#handleUnfitValue(reader, error, readers === this.#key);
       }
     }
     return struct;
-  }
-
-  #unsent({ placeholder, absent }: FieldReader): Value {
-    if (placeholder === undefined) return absent;
-    const table = dotted(this.description);
-    if (!this.#hasSentPlaceholder) this.#options.warn(`placeholder ${table}`, placeholderWarning(table));
-    this.#hasSentPlaceholder = true;
-    return placeholder;
   }
 
   /** Handles a value that does not fit its schema: reports that the field stays null, or fails the task if null is not allowed. */
@@ -180,7 +189,7 @@ export class Table implements RowTable<Tuple> {
     const codec = createCodec(column.type, this.#options);
     if (codec === undefined) {
       const reason = `The column ${dotted(this.description)}.${column.name} has the unknown type ${column.type.name}.`;
-      const advice = 'To capture its text, name the type in text.types or set include.unknown.datatypes=true.';
+      const advice = 'To capture its text, remove include.unknown.datatypes.';
       // A key column cannot be left out, because different rows would then have the same key.
       if (key.includes(column.name)) throw new ConnectorError(`${reason} It is a part of the key. ${advice}`);
       log.warn('postgresql.column-left-out', { reason, advice });
@@ -201,14 +210,14 @@ export function fillUnsentValues(before: Tuple | undefined, sent: Tuple): Tuple 
   return sent.map((text, at) => (text === undefined ? (before[at] ?? text) : text));
 }
 
-/** Relaxes the current description's NOT NULL constraints and enum labels, so that `tuple` fits, and so does every row that fit `old`. */
-export function widenDescription(current: TableDescription, old: TableDescription, tuple: Tuple): TableDescription {
+/** Relaxes the current description's NOT NULL constraints and enum labels, so that `rows` fit, and so does every row that fit `old`. */
+export function widenDescription(current: TableDescription, old: TableDescription, rows: ChangedRows): TableDescription {
   const columns = current.columns.map((column, at): Column => {
-    const text = tuple[at];
-    const before = old.columns[at];
+    const texts = [rows.after?.[at], column.isIdentity ? rows.before?.[at] : undefined];
+    const earlier = old.columns[at];
     const { labels } = column.type;
-    const isLoosened = !column.isOptional && (text === null || before?.isOptional === true);
-    const all = labels && [...new Set([...labels, ...(before?.type.labels ?? []), ...(typeof text === 'string' ? [text] : [])])];
+    const isLoosened = !column.isOptional && (texts.includes(null) || earlier?.isOptional === true);
+    const all = labels && [...new Set([...labels, ...(earlier?.type.labels ?? []), ...texts.filter((text) => typeof text === 'string')])];
     return { ...column, ...(isLoosened && { isOptional: true, expression: null }), ...(all && { type: { ...column.type, labels: all } }) };
   });
   return { ...current, columns };

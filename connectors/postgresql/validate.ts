@@ -9,9 +9,10 @@ import { Connection } from './connection.ts';
 import { failoverWarning } from './failover.ts';
 import { buildFilters } from './filters.ts';
 import { checkKeys } from './keyless.ts';
-import { changeLosses, valueLosses } from './losses.ts';
+import { valueLosses } from './losses.ts';
 import { publicationFindings } from './publication/findings.ts';
 import { planPublication } from './publication/prepare.ts';
+import { findRefusals, findRowSecurity, problemsOf } from './publication/refusals.ts';
 import { findSlot, OWN_SLOT, type Slot } from './slot.ts';
 
 const at = (key: string, message: string | undefined): Problem[] => (message === undefined ? [] : [{ key, message }]);
@@ -22,8 +23,9 @@ export async function validate(context: Context<Config>): Promise<Findings> {
     using sql = await Connection.open(context);
     const database = { sql, config, server: await describeServer(sql), filters: buildFilters(config) };
     if (config['snapshot.mode'] !== 'initial_only') return await validateStream(context, database);
-    const captured = (await listTables(sql)).filter(database.filters.table);
-    return { warnings: await valueLosses(database, withoutOverlap(captured, config['publish.via.partition.root'])) };
+    const listed = (await listTables(sql)).filter(database.filters.table);
+    const captured = withoutOverlap(listed, config['publish.via.partition.root']);
+    return { problems: problemsOf(findRowSecurity(captured)), warnings: await valueLosses(database, captured) };
   } catch (error) {
     if (!(error instanceof ConnectorError)) throw error;
     return { problems: at(error.key ?? 'database.hostname', error.message) };
@@ -41,13 +43,13 @@ async function validateStream(context: Context<Config>, database: Database): Pro
       ...at('database.hostname', walLevelProblem(server)),
       ...at('database.user', await replicationProblem(context)),
       ...at('publication.autocreate.mode', harm),
+      ...(lack === undefined ? problemsOf(findRefusals(database, planned, tables)) : []),
     ],
     warnings: [
       ...at('slot.name', slotWarning(config, slot)),
       ...(lack === undefined ? publicationFindings(database, planned, tables) : at('publication.autocreate.mode', lack)),
       ...at('slot.failover', await failoverWarning(database, slot)),
       ...(await valueLosses(database, captured)),
-      ...(await changeLosses(database, captured)),
       ...keyless,
     ],
   };

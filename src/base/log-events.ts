@@ -886,24 +886,18 @@ const CONNECTOR_EVENTS: LogEvents = {
   'postgresql.changes-lost': ['warn'],
   /** The slot is past the offset or the server's history has changed, and `offset.mismatch.strategy` allows the source to continue. */
   'postgresql.changes-skipped': ['warn'],
-  /** The connector does not know a column's type, so the records lack that column. */
+  /** The records lack a column of an unknown type, because of `include.unknown.datatypes=false`. */
   'postgresql.column-left-out': ['warn'],
   /** The server is creating a replication slot. It first waits for the transactions that are writing. */
   'postgresql.creating-slot': ['info'],
-  /** These tables have a deferrable primary key, so a key's last record can be the delete of a row that exists. Follow `advice`. */
-  'postgresql.key-deferrable': ['warn'],
   /** A table's replica identity lacks a column of the records' key, so deletes have no whole key. Follow `advice`. */
   'postgresql.key-outside-replica-identity': ['warn'],
   /** No table matches the lists. Check `table.include.list`. */
   'postgresql.no-tables': ['warn'],
-  /** Row security applies to the user, so the snapshot may lack rows of `table`. Give the user `BYPASSRLS`. */
-  'postgresql.row-security': ['warn'],
   /** The snapshot has read all tables. */
   'postgresql.snapshot-completed': ['info'],
   /** The snapshot begins. `tables` is the number of tables that it reads. */
   'postgresql.snapshot-started': ['info'],
-  /** Captured tables are not in the publication, so their changes do not arrive. Add them. */
-  'postgresql.table-not-published': ['warn'],
   /** PostgreSQL refuses updates and deletes on these published tables. Give them a key, or take them out of the publication. */
   'postgresql.table-without-key': ['warn'],
   /** A value does not fit its column's schema, and `reason` says which. Only a column's first one is logged. */

@@ -21,6 +21,7 @@ export {
   type StaleOffset,
 } from '../contracts/connect-stale.ts';
 export { mskToken } from '../platform/msk-token.ts';
+export { isLoopback } from '../security/address.ts';
 export { Decimal } from '../values/decimal.ts';
 export * from './api/aws.ts';
 export * from './api/connector.ts';

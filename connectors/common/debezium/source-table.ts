@@ -16,10 +16,22 @@ import type { RecordConfig } from './keys.ts';
 import type { RecordTopic } from './records.ts';
 import { TopicNames } from './topic-names.ts';
 
-/** A column of a query's result. `type` is set if the connector's conversion can alter its values. */
+/** How the database itself says what a column holds. It shares no code with the connector's conversion, and so none of its mistakes. */
+export interface ColumnCheck {
+  /** The SQL expression whose result is compared with the record's value. */
+  readonly selection: string;
+  readonly type: ComparedType;
+  /** Converts the result. Default: its text is the value. */
+  readonly parse?: ((text: string) => NonNullable<Value>) | undefined;
+}
+
+/** A column of a table. */
 export interface CheckedColumn {
   readonly name: string;
-  readonly type: ComparedType | undefined;
+  /** The SQL expression from which the connector makes the record's value. */
+  readonly selection: string;
+  /** Returns the check for a field with this schema, or undefined if the database has no form that says the same. */
+  checkOf(schema: Schema): ColumnCheck | undefined;
 }
 
 /** A row of a query's result, with the database's text for each value. */
@@ -42,37 +54,39 @@ export function storedTopicNames(context: SourceTableContext<RecordConfig>): Top
 }
 
 /**
- * Returns a function that undoes what a record has altered in a row, such as a zero date that became null or a decimal that became a
- * double. It puts the database's own text in the place of such a value, and changes the record itself.
+ * Plans the query for a table's rows. Its `selections` are those of the columns, followed by what the checks need besides.
+ *
+ * `restore` undoes what a record has altered in a row of that query, such as a NULL that became 0 or a decimal that became a double. It puts
+ * the database's own form in the place of such a value, and changes the record itself.
  */
-export function createRestorer(
-  config: RecordConfig,
-  { keySchema, valueSchema }: RecordTopic,
-  columns: readonly CheckedColumn[],
-): (record: SourceRecord, row: TextRow) => SourceRecord {
+export function planChecks(config: RecordConfig, { keySchema, valueSchema }: RecordTopic, columns: readonly CheckedColumn[]) {
+  const selections = columns.map(({ selection }) => selection);
+  const placeOf = (selection: string) => (selections.includes(selection) ? selections.indexOf(selection) : selections.push(selection) - 1);
   const restorerFor = (struct: Schema | undefined) => {
-    const fields = columns.flatMap(({ name: column, type }, at) => {
-      const name = adjustedName(column, config['field.name.adjustment.mode'], false);
+    const fields = columns.flatMap((column) => {
+      const name = adjustedName(column.name, config['field.name.adjustment.mode'], false);
       const schema = struct?.fields?.find((field) => field.name === name)?.schema;
-      return schema === undefined ? [] : { name, at, isSame: type && createValueCheck(type, schema) };
+      if (schema === undefined) return [];
+      const check = column.checkOf(schema);
+      return { name, at: placeOf((check ?? column).selection), parse: check?.parse, isSame: check && createValueCheck(check.type, schema) };
     });
     return (values: Record<string, Value>, row: TextRow) => {
-      for (const { name, at, isSame } of fields) {
-        const cell = row[at] ?? null;
+      for (const { name, at, parse, isSame } of fields) {
+        const text = row[at]?.toString();
         const value = values[name] ?? null;
-        if (cell === null || (value !== null && isSame === undefined)) continue;
-        const text = cell.toString();
-        if (!isSame?.(value, text)) values[name] = text;
+        const own = text === undefined ? null : (parse?.(text) ?? text);
+        if (own === null || value === null || isSame?.(value, own) === false) values[name] = own;
       }
     };
   };
   const restoreKey = restorerFor(keySchema);
   const restoreRow = restorerFor(rowSchemaOf(valueSchema));
-  return (record, row) => {
+  const restore = (record: SourceRecord, row: TextRow): SourceRecord => {
     if (record.key) restoreKey(record.key as Record<string, Value>, row);
     restoreRow((record.value as Struct)['after'] as Record<string, Value>, row);
     return record;
   };
+  return { selections, restore };
 }
 
 /** Fills the required fields of a made-up row's record, because transforms and sinks refuse a null there. */

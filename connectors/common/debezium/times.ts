@@ -89,13 +89,12 @@ function isoTimestampOf(text: string, digits: number): string {
   return `${isoDateOf(text)}T${text.slice(at, at + 8)}${fraction && `.${fraction}`}Z`;
 }
 
-/** Moves a time to UTC, if it has an offset. */
+/** Formats a time of day as ISO 8601. It keeps its offset, such as `+02` or `-05:30`, and is in UTC without one. */
 function isoTimeOf(text: string): string {
-  const [, sign, hours = 0, minutes = 0, rest = 0] = /([+-])(\d+)(?::(\d+))?(?::(\d+))?$/.exec(text) ?? [];
-  const offset = (sign === '-' ? -1 : 1) * (Number(hours) * 3_600 + Number(minutes) * 60 + Number(rest));
-  const clock = offset === 0 ? text.slice(0, 8) : new Date((secondsOf(text, 0) - offset) * 1_000).toISOString().slice(11, 19);
-  const fraction = fractionOf(text, 0);
-  return `${clock}${fraction && `.${fraction}`}Z`;
+  const at = text.search(/[+-]/);
+  if (at < 0) return `${text}Z`;
+  const offset = text.slice(at);
+  return text.slice(0, at) + (offset === '+00' ? 'Z' : offset.padEnd('+00:00'.length, ':00'));
 }
 
 function digitsOf(mode: TimeMode, precision: number): FractionDigits {

@@ -1,11 +1,16 @@
 /** A connection to MySQL or MariaDB through `mysql2`: the login, TLS, and what its failures mean. */
 import { readFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
-import { ConnectorError, type Context, connectionError, type Host } from 'flotilla/connect';
+import { ConnectorError, type Context, connectionError, type Host, isLoopback } from 'flotilla/connect';
 import type { Connection as Client, createConnection, QueryError } from 'mysql2';
 import type { ServerError } from './errors.ts';
 
 export type SslMode = 'disabled' | 'preferred' | 'required' | 'verify_ca' | 'verify_identity';
+
+/** Returns the mode for a user who has chosen none. Only traffic that stays on this machine may be unverified or in plain text. */
+export function defaultSslMode({ name }: Pick<Host, 'name'>): SslMode {
+  return isLoopback(name) ? 'preferred' : 'verify_identity';
+}
 
 export interface Login {
   readonly host: Host;

@@ -94,7 +94,7 @@ function noPassword(): Error {
   return Object.assign(new Error('The server asks for a password.'), { severity: 'FATAL', code: WRONG_PASSWORD });
 }
 
-function explainConnectError(cause: Error, place: string, { keys, tls: { prefix } }: Login): Error {
+function explainConnectError(cause: Error, place: string, { keys, tls: { prefix, sslmode } }: Login): Error {
   const text = `Cannot connect to ${place}: ${sentenceOf(cause)}`;
   if (isTransient(cause)) return new OutageError(text, { cause });
   switch (sqlStateOf(cause)) {
@@ -104,8 +104,11 @@ function explainConnectError(cause: Error, place: string, { keys, tls: { prefix 
       return new LoginError(`${text} Check ${keys.user}, ${prefix}sslmode and the server's pg_hba.conf.`, { cause, key: keys.user });
     case NO_DATABASE:
       return new ConnectorError(`${text} Check ${keys.database}.`, { cause, key: keys.database });
-    case undefined:
-      return new ConnectorError(`${text} Check ${prefix}sslmode and ${prefix}sslrootcert.`, { cause, key: keys.host });
+    case undefined: {
+      const ofDefault = `Name the server's authority in ${prefix}sslrootcert. Or set ${prefix}sslmode to require, which checks nothing, or to disable.`;
+      const advice = sslmode === undefined ? ofDefault : `Check ${prefix}sslmode and ${prefix}sslrootcert.`;
+      return new ConnectorError(`${text} ${advice}`, { cause, key: keys.host });
+    }
     default:
       return new ConnectorError(text, { cause, key: keys.host });
   }

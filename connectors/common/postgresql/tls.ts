@@ -1,18 +1,19 @@
-/** TLS as PostgreSQL's JDBC driver does it. */
+/** TLS with the parameters of PostgreSQL's JDBC driver. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity, createSecureContext } from 'node:tls';
-import { ConnectorError, type Context } from 'flotilla/connect';
+import { ConnectorError, type Context, isLoopback } from 'flotilla/connect';
 
-/** The values of `sslmode`, with the default first. */
+/** The values of `sslmode`. */
 export const SSL_MODES = ['prefer', 'disable', 'allow', 'require', 'verify-ca', 'verify-full'] as const;
 
 /** The TLS parameters, named as in PostgreSQL's JDBC driver. An empty path means that no file is configured. */
 export interface TlsSettings {
   /** What a message puts before a parameter's name, such as `database.`. */
   readonly prefix: string;
-  readonly sslmode: (typeof SSL_MODES)[number];
+  /** Default: `prefer` for a loopback host, and `verify-full` for any other. */
+  readonly sslmode: (typeof SSL_MODES)[number] | undefined;
   /** The path of the trusted certificate authorities. Empty or `system` means Node's. */
   readonly sslrootcert: string;
   readonly sslcert: string;
@@ -28,13 +29,14 @@ const certificatesOf = (bytes: Buffer | undefined) => (bytes === undefined || is
 
 /** Returns the ways to connect, in the order in which they are tried. False is without TLS. @throws ConnectorError */
 export async function tlsChoices(context: Context<unknown>, host: string, tls: TlsSettings): Promise<(ConnectionOptions | false)[]> {
-  const { sslmode } = tls;
+  const sslmode = tls.sslmode ?? (isLoopback(host) ? 'prefer' : 'verify-full');
   if (sslmode === 'disable') return [false];
   // verify-ca skips the host name only with the user's own CA, because anybody can get a certificate from a public authority.
   const skipsName = sslmode === 'verify-ca' && hasOwnRoots(tls);
+  const verifies = sslmode.startsWith('verify');
   const options: ConnectionOptions = {
-    secureContext: await loadSecureContext(context, tls),
-    rejectUnauthorized: sslmode.startsWith('verify'),
+    secureContext: await loadSecureContext(context, tls, verifies),
+    rejectUnauthorized: verifies,
     // Check the certificate against the configured host name. The socket connects to a resolved IP address, so Node does not know the name.
     checkServerIdentity: (_, certificate) => (skipsName ? undefined : checkServerIdentity(host, certificate)),
     ...(isIP(host) === 0 && { servername: host }),
@@ -43,7 +45,7 @@ export async function tlsChoices(context: Context<unknown>, host: string, tls: T
   return sslmode === 'prefer' ? [options, false] : [options];
 }
 
-async function loadSecureContext({ realPath }: Context<unknown>, tls: TlsSettings) {
+async function loadSecureContext({ realPath }: Context<unknown>, tls: TlsSettings, verifies: boolean) {
   const { prefix, sslpassword: passphrase } = tls;
   const read = async (name: 'sslrootcert' | 'sslcert' | 'sslkey') => {
     if (tls[name] === '') return undefined;
@@ -53,7 +55,7 @@ async function loadSecureContext({ realPath }: Context<unknown>, tls: TlsSetting
     return readFile(path);
   };
   try {
-    const ca = tls.sslmode.startsWith('verify') && hasOwnRoots(tls) ? certificatesOf(await read('sslrootcert')) : undefined;
+    const ca = verifies && hasOwnRoots(tls) ? certificatesOf(await read('sslrootcert')) : undefined;
     const key = await read('sslkey');
     if (/\.(?:p12|pfx)$/.test(tls.sslkey)) return createSecureContext({ ca, passphrase, pfx: key });
     const pem =

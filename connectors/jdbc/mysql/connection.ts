@@ -1,7 +1,7 @@
 /** A connection to MySQL or MariaDB for the JDBC connectors, built on the `mysql2` library. */
 import { ConnectorError, type Context, firstThatAnswers, type Host, OutageError } from 'flotilla/connect';
 import type { FieldPacket, QueryError } from 'mysql2';
-import { type ErrorWording, readPem, Session } from '../../common/mysql/session.ts';
+import { defaultSslMode, type ErrorWording, readPem, Session } from '../../common/mysql/session.ts';
 import { type Connection, type Cursor, type QueryResult, StatementRefusedError, type TableName, type TextRow } from '../dialect.ts';
 import { type ConnectionConfig, propertiesOf } from '../settings.ts';
 import { Zone } from '../time.ts';
@@ -13,7 +13,8 @@ import { columnsOf, isOn, qualified, START_SESSION } from './sql.ts';
 import { type MysqlTarget, parseMysqlUrl } from './url.ts';
 
 const WORDING: ErrorWording = {
-  tlsAdvice: "Check the URL's sslMode and serverSslCert.",
+  tlsAdvice:
+    "Name the server's authority in the URL's serverSslCert. Or set its sslMode to REQUIRED, which checks nothing, or to DISABLED.",
   publicKeyAdvice: 'Use it, or add allowPublicKeyRetrieval=true.',
   answerOf: classifyMysqlError,
 };
@@ -65,7 +66,8 @@ export class MysqlConnection implements Connection {
         cause,
       });
     });
-    const { user, database, parameters, sslMode, connectTimeoutMs } = target;
+    const { user, database, parameters, connectTimeoutMs } = target;
+    const sslMode = target.sslMode ?? defaultSslMode(host);
     const given = sslMode.startsWith('verify') ? parameters.get('serverSslCert') : undefined;
     const session = await Session.open(createConnection, context, WORDING, {
       host,

@@ -1,5 +1,6 @@
 /** Reads the URLs of MySQL's and of MariaDB's JDBC driver. No message quotes the URL, which may hold a password. */
 import { ConnectorError, type Host } from 'flotilla/connect';
+import type { SslMode } from '../../common/mysql/session.ts';
 import { choice, decodePath, parseHosts, parseParameters } from '../url.ts';
 
 /** The connection settings from a MySQL or MariaDB JDBC URL. */
@@ -8,7 +9,8 @@ export interface MysqlTarget {
   /** Empty if the URL names none. */
   readonly database: string;
   readonly user: string;
-  readonly sslMode: 'disabled' | 'preferred' | 'required' | 'verify_ca' | 'verify_identity';
+  /** Undefined if the URL chooses none. */
+  readonly sslMode: SslMode | undefined;
   readonly connectTimeoutMs: number;
   /** The timeout of a query, in milliseconds, or 0 for no limit. */
   readonly queryTimeoutMs: number;
@@ -67,12 +69,13 @@ function sslModeOf(url: string, parameters: ReadonlyMap<string, string>): MysqlT
   if (given !== undefined) {
     const mode = choice('sslMode', [...MODES, ...MARIADB_MODES], given);
     const others = { disable: 'disabled', trust: 'required', 'verify-ca': 'verify_ca', 'verify-full': 'verify_identity' } as const;
-    return mode in others ? others[mode as keyof typeof others] : (mode as MysqlTarget['sslMode']);
+    return mode in others ? others[mode as keyof typeof others] : (mode as SslMode);
   }
   const flag = (name: string) => [...parameters].find(([key]) => key.toLowerCase() === name)?.[1].toLowerCase();
   if (flag('usessl') === 'false') return 'disabled';
   if (url.startsWith('jdbc:mariadb:') && flag('usessl') === 'true')
     return flag('trustservercertificate') === 'true' ? 'required' : 'verify_identity';
   if (flag('verifyservercertificate') === 'true') return 'verify_ca';
-  return flag('requiressl') === 'true' ? 'required' : 'preferred';
+  if (flag('requiressl') === 'true') return 'required';
+  return flag('verifyservercertificate') === 'false' || flag('trustservercertificate') === 'true' ? 'preferred' : undefined;
 }

@@ -8,7 +8,8 @@ export interface PostgresqlTarget {
   readonly hosts: readonly Host[];
   readonly database: string;
   readonly user: string;
-  readonly sslMode: (typeof SSL_MODES)[number];
+  /** Undefined if the URL chooses none. */
+  readonly sslMode: (typeof SSL_MODES)[number] | undefined;
   /** The driver's `targetServerType`, which says whether to choose a primary or a standby among the hosts. */
   readonly serverType: (typeof SERVER_TYPES)[number] | undefined;
   readonly connectTimeoutMs: number;
@@ -62,10 +63,13 @@ function refuse(url: string): never {
 }
 
 function sslModeOf(parameters: ReadonlyMap<string, string>): PostgresqlTarget['sslMode'] {
-  const byDefault = /^(?:true)?$/i.test(parameters.get('ssl') ?? 'false') ? 'verify-full' : 'prefer';
-  const mode = choice('sslmode', SSL_MODES, parameters.get('sslmode') ?? byDefault);
+  const given = parameters.get('sslmode');
+  if (given !== undefined) return choice('sslmode', SSL_MODES, given);
+  const ssl = parameters.get('ssl');
+  if (ssl !== undefined && !/^(?:true)?$/i.test(ssl)) return 'prefer';
   // NonValidatingFactory is the old way to ask for encryption without verification.
-  return mode.startsWith('verify') && !parameters.has('sslmode') && parameters.get('sslfactory') === NO_CHECKS ? 'require' : mode;
+  if (parameters.get('sslfactory') === NO_CHECKS) return 'require';
+  return ssl === undefined ? undefined : 'verify-full';
 }
 
 function millisecondsOf(parameters: ReadonlyMap<string, string>, name: string): number {

@@ -1,5 +1,5 @@
 /** Says how `flotilla connect verify` reads each column of a sink's table, and by which type it compares the values. */
-import { type ComparedType, type Data, parseExact, type Value } from 'flotilla/connect';
+import { type ComparedType, type Data, parseExact, type Schema, type Value } from 'flotilla/connect';
 import type { Column } from '../dialect.ts';
 import { storedBytesOf } from '../mysql/native-types.ts';
 import { quoted as quotedInMysql } from '../mysql/sql.ts';
@@ -51,13 +51,18 @@ const KINDS = new Map<string, Exclude<ComparedType['kind'], 'list' | 'map' | 'st
 const UNSUPPORTED = new Set(['point', 'line', 'lseg', 'box', 'path', 'poly', 'circle', 'geometry', 'geography', 'sparsevec']);
 const UNSUPPORTED_IN_ARRAYS = new Set(['interval', 'cash', 'hstore', 'vector', 'halfvec', 'json', 'jsonb']);
 
-export function postgresqlReader(column: Column, zone: Zone): ColumnReader {
+/** `schema` is that of the field which fills the column, if there is one. */
+export function postgresqlReader(column: Column, zone: Zone, schema?: Schema): ColumnReader {
   const { type } = column;
   const selection = quotedInPostgresql(column.name);
+  // Change capture gives an array with several dimensions as PostgreSQL's own text.
+  if (column.isArray && schema?.type === 'string') return { type: TEXT, selection };
   if (UNSUPPORTED.has(type) || (column.isArray && UNSUPPORTED_IN_ARRAYS.has(type))) return { type: undefined, selection };
   if (column.isArray) {
     const parse = (text: string) => parseItems(parseExact(text, MAX_ARRAY_DEPTH) as Value, type);
-    return { type: { kind: 'list', items: typeOf(type, zone) }, selection: `to_json(${selection})`, parse };
+    // JSON would hide that an array's first index is not 1.
+    const json = `CASE WHEN array_lower(${selection}, 1) <> 1 THEN to_json(${selection}::text) ELSE to_json(${selection}) END`;
+    return { type: { kind: 'list', items: typeOf(type, zone) }, selection: json, parse };
   }
   switch (type) {
     case 'bool':

@@ -23,12 +23,16 @@ export async function openCopy(context: Context<SinkConfig>, mapping: Mapping, s
   const zone = new Zone(context.config['db.timezone']);
   const readerOf = connection instanceof MysqlConnection ? mysqlReader : postgresqlReader;
   const described = await connection.columnsOf(table);
-  const columns = (described ?? []).map((column) => ({ name: column.name, ...readerOf(column, zone) }));
+  // A default in the place of a null is a difference, so the expected rows keep their nulls.
+  const rowOf = rowMaker({ ...context, config: { ...context.config, 'replace.null.with.default': false } }, connection.sink, mapping);
+  const schemas = new Map(rowOf(sample).cells.map(({ name, schema }) => [identityOf(name), schema]));
+  const columns = (described ?? []).map((column) => ({
+    name: column.name,
+    ...readerOf(column, zone, schemas.get(identityOf(column.name))),
+  }));
   const byIdentity = new Map(columns.map((column) => [identityOf(column.name), column]));
   const byName = new Map(columns.map((column) => [column.name, column]));
   const find = (name: string) => byName.get(name) ?? byIdentity.get(identityOf(name));
-  // A default in the place of a null is a difference, so the expected rows keep their nulls.
-  const rowOf = rowMaker({ ...context, config: { ...context.config, 'replace.null.with.default': false } }, connection.sink, mapping);
   const key = rowOf(sample).key.map((name) => find(name)?.name ?? name);
 
   const toCopyCell = (cell: CopyCell): CopyCell => {

@@ -8,6 +8,7 @@ import { Connection } from '../connection.ts';
 import { offsetProblem, parseOffset } from './offsets.ts';
 import { DocumentRecords, splitNamespace } from './records.ts';
 import { accessOf, type Config } from './settings.ts';
+import { withStoredDocument } from './stored-document.ts';
 import { buildWatchOptions } from './watch.ts';
 
 /** The server also ends a batch at 16 MiB. */
@@ -22,6 +23,7 @@ export async function openTable(context: SourceTableContext<Config>, given: stri
   const namespace = chooseTable((await listNamespaces(watch, connection)).filter(watch.captures), String, given);
   const { schema: db, name: coll } = splitNamespace(namespace);
   const records = new DocumentRecords(library, context, watch, storedTopicNames(context));
+  const hasFieldRules = config['field.exclude.list'].length > 0 || config['field.renames'].length > 0;
   const ns = new Map(Object.entries({ db, coll }));
 
   const recordsOf = (documents: readonly DocumentFields[]): SourceRecord[] => {
@@ -36,7 +38,8 @@ export async function openTable(context: SourceTableContext<Config>, given: stri
     const cursor = client.db(db).collection(coll).find({}, options).sort({ _id: 1 });
     while (await connection.answer(cursor.hasNext())) {
       const raw = cursor.readBufferedDocuments() as unknown as Buffer[];
-      yield recordsOf(raw.map((bytes) => decode(library, bytes)));
+      const read = recordsOf(raw.map((bytes) => decode(library, bytes)));
+      yield hasFieldRules ? read : read.map((record, at) => withStoredDocument(library, record, raw[at] as Buffer));
     }
   }
 

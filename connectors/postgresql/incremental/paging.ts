@@ -1,7 +1,6 @@
 /** The statements that read a table in the order of its key. */
 import { ConnectorError } from 'flotilla/connect';
 import { type KeyCursor, noSuchColumn } from '../../common/debezium/incremental/reader.ts';
-import type { ListedTable } from '../catalog.ts';
 import { type Connection, literal, quoted } from '../connection.ts';
 
 /** A column of the key by which an incremental snapshot reads a table in order. */
@@ -15,7 +14,7 @@ export interface KeyColumn {
   readonly collation: number;
 }
 
-export async function describeKey(sql: Connection, table: ListedTable, names: readonly string[]): Promise<KeyColumn[]> {
+export async function describeKey(sql: Connection, table: { readonly oid: number }, names: readonly string[]): Promise<KeyColumn[]> {
   const found = await sql.query<KeyColumn>(
     'read the key of a table',
     `WITH RECURSIVE typed AS (
@@ -39,13 +38,13 @@ export async function describeKey(sql: Connection, table: ListedTable, names: re
  */
 export async function addOperatorSchemas(sql: Connection, key: readonly KeyColumn[]): Promise<void> {
   const schemas = [...new Set(key.map(({ schema }) => schema))].filter((schema) => schema !== 'pg_catalog');
-  if (schemas.length === 0) return;
-  const query = `SELECT set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), ''), $1::text), false)`;
-  await sql.query('set the search path', query, [schemas.join(', ')]);
+  const query = `SELECT set_config('search_path', concat_ws(', ', nullif(current_setting('search_path'), ''), $1::text), false)
+    WHERE strpos(current_setting('search_path') || ',', ', ' || $1 || ',') = 0`;
+  for (const schema of schemas) await sql.query('set the search path', query, [schema]);
 }
 
 /** The expression that compares a key column. A domain is cast to its base type, because one over an enum has no operators. */
-const termOf = ({ name, type, isDomain }: KeyColumn) => `${quoted(name)}${isDomain ? `::${type}` : ''}`;
+export const termOf = ({ name, type, isDomain }: KeyColumn) => `${quoted(name)}${isDomain ? `::${type}` : ''}`;
 
 export function buildOrderBy(key: readonly KeyColumn[], direction: 'ASC' | 'DESC'): string {
   return `ORDER BY ${key.map(({ name }) => `${quoted(name)} ${direction}`).join(', ')}`;

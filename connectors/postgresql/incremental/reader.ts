@@ -95,10 +95,7 @@ export class ChunkReader implements TableReader<ColumnText, StreamedChange> {
   static async open(parts: ChunkReaderOptions): Promise<ChunkReader> {
     const { sql, listed, request, session } = parts;
     await sql.query('prepare a session', SESSION);
-    // Fail rather than miss rows, if row security is enabled while a resync reads the table.
-    if (request.isResync) await sql.query('prepare a session', 'SET row_security = off');
     const table = new Table(await describeTable(sql, listed), session);
-    if (request.isResync && table.keyColumns.length === 0) throw new ConnectorError(NO_KEY);
     // Order by the surrogate key, if any, and then by the table's key to break ties. Without either, use that of `message.key.columns`.
     const own = [...new Set([request.surrogateKey ?? [], table.description.key].flat())];
     const names = own.length > 0 ? own : table.keyColumns;

@@ -2,13 +2,14 @@
 import { ConnectorError } from 'flotilla/connect';
 import type { Int64 } from '../../common/debezium/codec.ts';
 import { dotted } from '../../common/debezium/filters.ts';
-import { NOT_CAPTURED, type SnapshotDatabase, type TableRequest } from '../../common/debezium/incremental/reader.ts';
-import { type ListedTable, listTables, withoutOverlap } from '../catalog.ts';
+import { NO_KEY, NOT_CAPTURED, type SnapshotDatabase, type TableRequest } from '../../common/debezium/incremental/reader.ts';
+import type { Correction } from '../../common/debezium/resync/corrections.ts';
+import { describeTable, type ListedTable, listTables, withoutOverlap } from '../catalog.ts';
 import { Connection } from '../connection.ts';
-import { publishTable } from '../publication/prepare.ts';
+import { ensurePublished } from '../publication/prepare.ts';
 import { type PublicationRoute, readPublication, readRowFilter, routeOf } from '../publication/publication.ts';
 import type { Session } from '../session.ts';
-import { warnOfRowSecurity } from '../snapshot.ts';
+import { correctionsOf } from '../staleness/corrections.ts';
 import type { StaleDetector } from '../staleness/detector.ts';
 import { ChunkReader, type StreamedChange } from './reader.ts';
 
@@ -20,12 +21,14 @@ export class SnapshotTables implements SnapshotDatabase<string | null, StreamedC
   onRead: (table: string) => void = () => {};
   /** Whether the publication sends a partition's changes under the name of its partitioned table. Set it before any other use. */
   isViaRoot = false;
+  readonly corrections: readonly Correction[];
   readonly #session: Session;
   readonly #detector: StaleDetector;
 
   constructor(session: Session, detector: StaleDetector) {
     this.#detector = detector;
     this.#session = session;
+    this.corrections = correctionsOf(session, () => this.#captured(session.sql));
   }
 
   async tables(): Promise<string[]> {
@@ -43,12 +46,11 @@ export class SnapshotTables implements SnapshotDatabase<string | null, StreamedC
       const listed = (await this.#captured(sql)).find((table) => dotted(table) === request.name);
       if (listed === undefined) throw new ConnectorError(NOT_CAPTURED);
       const route = request.isResync ? await this.#prepareResync(sql, listed) : await this.#routeOf(sql, listed);
-      warnOfRowSecurity(session, listed);
       // A resync restores what the stream would have delivered, so it leaves out the rows that the publication does.
       const hasRowFilter = request.isResync && route?.entry?.hasRowFilter;
       const filter = hasRowFilter ? await readRowFilter(sql, session.config['publication.name'], listed) : request.filter;
       const complete = async () => {
-        const isWhole = route !== undefined && request.filter === undefined && !listed.hasRowSecurity;
+        const isWhole = route !== undefined && request.filter === undefined;
         if (isWhole && (await this.#routeOf(session.sql, listed))?.since === route.since) this.onRead(request.name);
       };
       // Find what has been altered so far before the table is read. Otherwise it would be stale again right after its resync.
@@ -69,21 +71,16 @@ export class SnapshotTables implements SnapshotDatabase<string | null, StreamedC
     }
   }
 
-  /**
-   * Makes sure that a resync sees all of a table's rows and changes. With `publication.autocreate.mode=filtered`, it publishes a table that
-   * is new, as after a swap.
-   * @throws ConnectorError if it would miss some
-   */
-  async #prepareResync(sql: Connection, listed: ListedTable): Promise<PublicationRoute> {
+  /** Makes sure that a resync sees all of a table's rows and changes. @throws ConnectorError if it would miss some */
+  async #prepareResync(sql: Connection, listed: ListedTable): Promise<PublicationRoute | undefined> {
     const { server, config } = this.#session;
-    if (listed.hasRowSecurity) throw new ConnectorError('Row security may hide some of its rows. Give database.user BYPASSRLS.');
     const publication = await readPublication(sql, server, config['publication.name']);
-    const mayPublish = config['publication.autocreate.mode'] === 'filtered' && listed.isLogged;
-    if (mayPublish && publication !== undefined && routeOf(publication, listed) === undefined)
-      await publishTable({ ...this.#session, sql }, publication, listed);
-    const route = await this.#routeOf(sql, listed);
-    if (route?.as !== listed) throw new ConnectorError("Its changes are not published. Follow the connector's warning about that.");
-    return route;
+    if (publication === undefined) throw new ConnectorError('Its changes are not published.');
+    // Check the key first, so that a table which cannot be read is neither altered nor published.
+    const { key } = await describeTable(sql, listed);
+    if (key.length === 0 && this.#session.filters.key(listed, listed.columnNames).length === 0) throw new ConnectorError(NO_KEY);
+    await ensurePublished({ ...this.#session, sql }, publication, listed);
+    return this.#routeOf(sql, listed);
   }
 
   async #routeOf(sql: Connection, listed: ListedTable): Promise<PublicationRoute | undefined> {

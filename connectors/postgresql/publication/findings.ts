@@ -1,18 +1,16 @@
-/**
- * Finds the changes that a PostgreSQL publication does not deliver, and the application's statements that the publication would make fail.
- */
+/** Finds the application's statements that a user's own publication makes fail, and the names in the configuration that match nothing. */
 
 import type { Problem } from 'flotilla/connect';
 import { dotted } from '../../common/debezium/filters.ts';
 import { signalTableOf } from '../../common/debezium/incremental/keys.ts';
 import { formatNames } from '../../common/names.ts';
-import { type Database, type ListedTable, withoutOverlap } from '../catalog.ts';
-import { obstacleOf, type Publication, routeOf, unsentColumnsOf } from './publication.ts';
+import type { Database, ListedTable } from '../catalog.ts';
+import { lastingObstacleOf } from './identity.ts';
+import { type Publication, routeOf } from './publication.ts';
 
-export const NO_TABLES = 'No table matches the include and exclude lists. A table is matched as schema.table, such as public.orders.';
+const NO_TABLES = 'No table matches the include and exclude lists. A table is matched as schema.table, such as public.orders.';
 export const IDENTITY_ADVICE = 'A published table needs a primary key, or REPLICA IDENTITY FULL with all its columns published.';
 const MAX_LOGGED = 20;
-const OPERATIONS = { c: 'insert', u: 'update', d: 'delete', t: 'truncate' } as const;
 
 /**
  * A problem with the publication that the user must know of. Validation shows it at its configuration key, and a running task shows it as a
@@ -29,7 +27,7 @@ interface Finding extends Problem {
 interface FindingKind {
   readonly key: string;
   readonly event?: string;
-  /** States the problem. `names` lists the affected tables, columns, patterns or operations. */
+  /** States the problem. `names` lists the affected tables or patterns. */
   fact(names: string): string;
   readonly advice: string;
 }
@@ -49,63 +47,16 @@ const KINDS = {
     fact: (names) => `PostgreSQL refuses UPDATE and DELETE on ${names}, because the replica identity has an unpublished column.`,
     advice: "Change the identity or the column list, or set the publication's publish_generated_columns = stored.",
   },
-  unpublished: {
-    key: 'publication.name',
-    event: 'postgresql.table-not-published',
-    fact: (names) => `No changes of ${names} arrive.`,
-    advice: `Add the table to the publication. With publication.autocreate.mode=filtered, restart the task. ${IDENTITY_ADVICE}`,
-  },
-  'as-partitions': {
-    key: 'publish.via.partition.root',
-    event: 'postgresql.table-not-published',
-    fact: (names) => `No changes of ${names} arrive, because the publication uses the names of the partitions.`,
-    advice: 'Capture those, or use a new publication with publish.via.partition.root=true.',
-  },
-  'as-root': {
-    key: 'publish.via.partition.root',
-    event: 'postgresql.table-not-published',
-    fact: (names) => `No changes of ${names} arrive, because the publication uses the name of the partitioned table.`,
-    advice: 'Capture that, or use a new publication with publish.via.partition.root=false.',
-  },
   signals: {
     key: 'signal.data.collection',
     fact: (names) => `No signals arrive from ${names}, because that table does not exist or its inserts are not published.`,
     advice:
       'Create it with the columns id, type and data, and add it to the publication. With publication.autocreate.mode=filtered, restart the task.',
   },
-  unlogged: {
-    key: 'table.include.list',
-    event: 'postgresql.table-not-published',
-    fact: (names) => `No changes of ${names} arrive, because an unlogged table writes no WAL.`,
-    advice: 'Run ALTER TABLE … SET LOGGED, or leave the table out.',
-  },
   unmatched: {
     key: 'table.include.list',
     fact: (names) => `No table matches ${names} in table.include.list.`,
     advice: 'A table is matched as schema.table. Views and foreign tables have no changes.',
-  },
-  operations: {
-    key: 'skipped.operations',
-    fact: (names) => `The publication leaves out each ${names}.`,
-    advice: 'Change its parameter publish, or name the operation in skipped.operations.',
-  },
-  'row-filter': {
-    key: 'publication.name',
-    fact: (names) => `The publication has a row filter for ${names}, so the other rows get a snapshot and no changes.`,
-    advice: 'Remove it, or give the same condition in snapshot.select.statement.overrides.',
-  },
-  'unsent-columns': {
-    key: 'column.exclude.list',
-    fact: (names) => `Changes lack ${names}, which the publication does not send.`,
-    advice: 'Check its column list and, from PostgreSQL 18, its publish_generated_columns. Or name the column in column.exclude.list.',
-  },
-  deferrable: {
-    key: 'message.key.columns',
-    event: 'postgresql.key-deferrable',
-    fact: (names) => `The primary key of ${names} is deferrable.`,
-    advice:
-      'If two rows share a key for a moment, a consumer that keeps the latest record of each key loses one. ' +
-      'Make the key NOT DEFERRABLE, or choose another with message.key.columns.',
   },
 } satisfies Record<string, FindingKind>;
 
@@ -130,34 +81,14 @@ export function publicationFindings(database: Database, publication: Publication
 }
 
 function* findCases(database: Database, publication: Publication, tables: readonly ListedTable[]): Generator<FindingCase> {
-  const { config, filters, server } = database;
-  const captured = new Set(withoutOverlap(tables.filter(filters.table), publication.isViaRoot));
+  const { config, filters } = database;
   for (const table of tables) {
-    const obstacle = obstacleOf(publication, table, server);
+    const obstacle = lastingObstacleOf(database, publication, table);
     if (obstacle !== undefined) yield [obstacle, dotted(table)];
-    if (table.isLogged && captured.has(table)) yield* findCapturedTableCases(database, publication, table);
-    if (!table.isLogged && [table, ...table.ancestors].some((each) => captured.has(each))) yield ['unlogged', dotted(table)];
   }
   const signalTable = signalTableOf(config);
   const hasSignals =
     publication.operations.c && tables.some((table) => filters.signals(table) && routeOf(publication, table)?.as === table);
   if (signalTable !== undefined && !hasSignals) yield ['signals', signalTable];
-  if (captured.size > 0) for (const pattern of filters.unmatched(tables)) yield ['unmatched', pattern];
-  for (const operation of ['c', 'u', 'd', 't'] as const)
-    if (!publication.operations[operation] && !config['skipped.operations'].includes(operation))
-      yield ['operations', OPERATIONS[operation]];
-}
-
-function* findCapturedTableCases({ config, filters }: Database, publication: Publication, table: ListedTable): Generator<FindingCase> {
-  const route = routeOf(publication, table);
-  const name = dotted(table);
-  if (table.hasDeferrableKey) yield ['deferrable', name];
-  if (route === undefined) yield ['unpublished', name];
-  else if (table.isPartitioned && !publication.isViaRoot) yield ['as-partitions', name];
-  else if (route.as !== table) yield ['as-root', name];
-  else {
-    if (route.entry?.hasRowFilter && !config['snapshot.select.statement.overrides'].includes(name)) yield ['row-filter', name];
-    for (const column of unsentColumnsOf(publication, table, route))
-      if (filters.column(table, column)) yield ['unsent-columns', `${name}.${column}`];
-  }
+  if (tables.some(filters.table)) for (const pattern of filters.unmatched(tables)) yield ['unmatched', pattern];
 }

@@ -6,8 +6,10 @@ import { formatNames } from '../../common/names.ts';
 import { type Database, type ListedTable, listTables } from '../catalog.ts';
 import { qualified, quoted, stateOf } from '../connection.ts';
 import { PositionLost } from '../lost-position.ts';
-import { IDENTITY_ADVICE, NO_TABLES } from './findings.ts';
-import { GENERATED_VERSION, obstacleOf, ownEntryOf, type Publication, readPublication } from './publication.ts';
+import { IDENTITY_ADVICE } from './findings.ts';
+import { lastingObstacleOf, setFullIdentities } from './identity.ts';
+import { GENERATED_VERSION, OPERATIONS, obstacleOf, ownEntryOf, type Publication, readPublication, routeOf } from './publication.ts';
+import { findRefusals, refuse } from './refusals.ts';
 
 /** The statements that would create or update the publication, and what would result from them. */
 export interface PublicationPlan {
@@ -17,7 +19,7 @@ export interface PublicationPlan {
   /** The publication after the statements. */
   readonly planned: Publication;
   readonly statements: readonly string[];
-  /** Set if a task cannot start until somebody creates a table or the publication. It is the message that says so. */
+  /** Set if a task cannot start until somebody creates the publication. It is the message that says so. */
   readonly lack?: string | undefined;
   /**
    * Set if the statements must not run, because PostgreSQL would then refuse the application's updates and deletes. It is the message that
@@ -38,14 +40,17 @@ export function publicationGone(name: string): PositionLost {
 /**
  * Creates or updates the publication, and returns it as it was before and after. Call this before the slot is created, because a slot
  * cannot decode changes that are older than its publication.
+ * @throws ConnectorError if that would harm the application, or if a new capture could not keep a table's copies right
  */
 export async function preparePublication(database: Database, isResuming: boolean) {
   const { sql, server, config } = database;
   const { 'publication.name': name, 'publication.autocreate.mode': mode } = config;
-  const { found, statements, lack, harm } = await planPublication(database);
+  const { tables, found, planned, statements, lack, harm } = await planPublication(database);
   if (found === undefined && isResuming) throw publicationGone(name);
   const refusal = lack ?? harm;
   if (refusal !== undefined) throw new ConnectorError(refusal);
+  if (!isResuming) refuse(findRefusals(database, planned, tables));
+  await setFullIdentities(database, planned, tables);
   const hint = mode === 'all_tables' ? ' for all tables (publication.autocreate.mode=filtered needs no superuser)' : '';
   const action = found === undefined ? `create the publication ${name}${hint}` : `set the tables of the publication ${name}`;
   for (const statement of statements)
@@ -58,34 +63,71 @@ export async function preparePublication(database: Database, isResuming: boolean
 }
 
 /**
- * Adds one table to the publication while the task runs.
- * @throws ConnectorError if PostgreSQL would then refuse the application's updates and deletes, or the user may not add it
+ * Makes sure that the stream has every change of a table. With `publication.autocreate.mode=filtered`, it publishes one that is missing.
+ * @throws ConnectorError if the table's copies could not stay right, or PostgreSQL would refuse the application's updates and deletes
  */
-export async function publishTable({ sql, server, config }: Database, publication: Publication, table: ListedTable): Promise<void> {
+export async function ensurePublished(database: Database, publication: Publication, { oid }: ListedTable): Promise<void> {
+  const { sql, config } = database;
   const name = config['publication.name'];
-  const after = withTableChanges(publication, [table]);
-  const parts = (await listTables(sql)).filter((each) => [each, ...each.ancestors].some(({ oid }) => oid === table.oid));
-  if (parts.some((part) => obstacleOf(after, part, server) !== undefined))
+  const tables = await listTables(sql);
+  const parts = tables.filter((each) => [each, ...each.ancestors].some((part) => part.oid === oid));
+  const isMissing = (part: ListedTable) => part.oid === oid && part.isLogged && routeOf(publication, part) === undefined;
+  const added = config['publication.autocreate.mode'] === 'filtered' ? parts.filter(isMissing) : [];
+  const after = withTableChanges(publication, added);
+  refuse(findRefusals(database, after, tables).filter(({ table }) => table?.oid === oid));
+  if (added.length === 0) return;
+  if (parts.some((part) => lastingObstacleOf(database, after, part) !== undefined))
     throw new ConnectorError(`It is not published. ${IDENTITY_ADVICE}`);
-  await sql.query(`add it to the publication ${name}`, `ALTER PUBLICATION ${quoted(name)} ADD TABLE ${listOf([table])}`);
+  await setFullIdentities(database, after, parts);
+  await sql.query(`add it to the publication ${name}`, `ALTER PUBLICATION ${quoted(name)} ADD TABLE ${listOf(added)}`);
+}
+
+/**
+ * Replaces a publication of all tables by one of the captured tables, so that a later table without a key still takes updates. It does so
+ * only if the connector manages the publication, owns it and is its only reader. Returns whether it did.
+ */
+export async function narrowPublication(database: Database, found: Publication, tables: readonly ListedTable[]): Promise<boolean> {
+  const { sql, config } = database;
+  const name = config['publication.name'];
+  if (config['publication.autocreate.mode'] !== 'filtered' || found.all === undefined || !found.isOwn) return false;
+  if (!(await isOnlyReader(database))) return false;
+  const narrow = withTableChanges({ ...found, all: undefined }, wantedOf(database, tables));
+  // Both statements share one transaction, so the slot never meets a change without a publication.
+  await sql.query(`narrow the publication ${name}`, `DROP PUBLICATION ${quoted(name)}; ${creationOf(name, narrow, tables)}`);
+  return true;
 }
 
 /** Works out how the publication must be created or updated, without changing anything. */
 export async function planPublication(database: Database): Promise<PublicationPlan> {
-  const { sql, server, config, filters } = database;
+  const { sql, server, config } = database;
   const { 'publication.name': name, 'publication.autocreate.mode': mode } = config;
   const tables = await listTables(sql);
   const found = await readPublication(sql, server, name);
-  const wanted = tables.filter((table) => table.isLogged && (filters.table(table) || filters.signals(table)));
+  const wanted = wantedOf(database, tables);
   const unchanged = { tables, found, planned: found ?? emptyPublication(database, wanted), statements: [] };
-  if (mode === 'filtered' && !wanted.some(filters.table)) return { ...unchanged, lack: NO_TABLES };
   if (found !== undefined) return mode === 'filtered' && found.all === undefined ? planChange(database, unchanged, wanted) : unchanged;
   if (mode !== 'disabled') return planCreation(database, unchanged, wanted);
   return { ...unchanged, lack: `The publication ${name} does not exist. Create it, or change publication.autocreate.mode.` };
 }
 
+/** Returns the tables that a filtered publication should have. */
+function wantedOf({ filters }: Database, tables: readonly ListedTable[]): ListedTable[] {
+  return tables.filter((table) => table.isLogged && (filters.table(table) || filters.signals(table)));
+}
+
+/** Returns the statement that creates a publication with the options and the entries of `planned`. */
+function creationOf(name: string, planned: Publication, tables: readonly ListedTable[]): string {
+  const listed = tables.filter(({ oid }) => planned.tables.has(oid));
+  const target = planned.all !== undefined ? 'FOR ALL TABLES' : listed.length > 0 ? `FOR TABLE ${listOf(listed)}` : '';
+  const operations = [...OPERATIONS].filter(([letter]) => planned.operations[letter]).map(([, operation]) => operation);
+  const options = [`publish = '${operations}'`, `publish_via_partition_root = ${planned.isViaRoot}`];
+  if (planned.hasGenerated) options.push('publish_generated_columns = stored');
+  return `CREATE PUBLICATION ${quoted(name)} ${target} WITH (${options})`;
+}
+
 function emptyPublication({ config, server }: Database, wanted: readonly ListedTable[]): Publication {
   return {
+    isOwn: true,
     all: undefined,
     tables: new Map(),
     schemas: new Map(),
@@ -106,13 +148,11 @@ function planCreation(database: Database, plan: PublicationPlan, wanted: readonl
   const { 'publication.name': name, 'publication.autocreate.mode': mode } = database.config;
   const planned =
     mode === 'all_tables' ? { ...plan.planned, all: PLANNED } : withTableChanges(plan.planned, mode === 'filtered' ? wanted : []);
-  const target = mode === 'filtered' ? `FOR TABLE ${listOf(wanted)}` : mode === 'all_tables' ? 'FOR ALL TABLES' : '';
-  const options = `publish_via_partition_root = ${planned.isViaRoot}${planned.hasGenerated ? ', publish_generated_columns = stored' : ''}`;
   const harmed = findHarmedTables(database, plan, planned).map(dotted);
   const harm =
     `A publication would make PostgreSQL refuse UPDATE and DELETE on ${formatNames(harmed)}. ${IDENTITY_ADVICE} ` +
     'Or leave the table out, with publication.autocreate.mode=filtered and table.include.list.';
-  const statements = [`CREATE PUBLICATION ${quoted(name)} ${target} WITH (${options})`];
+  const statements = [creationOf(name, planned, plan.tables)];
   return { ...plan, planned, statements, harm: harmed.length > 0 ? harm : undefined };
 }
 
@@ -126,7 +166,9 @@ async function planChange(database: Database, plan: PublicationPlan, wanted: rea
   const others = tables.filter(
     (table) => found.tables.has(table.oid) && !database.filters.table(table) && !database.filters.signals(table),
   );
-  const dropped = others.length > 0 && (await isOnlyReader(database)) ? others : [];
+  // Drop nothing if the lists match no table, which is more likely a mistake than a wish.
+  const mayDrop = found.isOwn && wanted.some(database.filters.table);
+  const dropped = mayDrop && others.length > 0 && (await isOnlyReader(database)) ? others : [];
   // Do not add a partitioned table if another reader uses its partitions. With `publish_via_partition_root`, their changes would then
   // arrive under the partitioned table's name.
   const renamed = found.isViaRoot && dropped.length === 0 ? others : [];
@@ -146,11 +188,15 @@ function withTableChanges(publication: Publication, added: readonly ListedTable[
   return { ...publication, tables };
 }
 
-/** Returns the tables on which the application's statements would begin to fail. A table that only gets inserts needs no key. */
-function findHarmedTables({ server }: Database, { tables, planned: before }: PublicationPlan, after: Publication): ListedTable[] {
+/**
+ * Returns the tables on which the application's statements would begin to fail. If the user has asked for all tables, one that only gets
+ * inserts needs no key.
+ */
+function findHarmedTables(database: Database, { tables, planned: before }: PublicationPlan, after: Publication): ListedTable[] {
   return tables.filter((table) => {
-    const obstacle = obstacleOf(after, table, server);
-    return obstacle !== undefined && obstacleOf(before, table, server) === undefined && (obstacle !== 'no-identity' || table.isUpdated);
+    const obstacle = lastingObstacleOf(database, after, table);
+    if (obstacle === undefined || obstacleOf(before, table, database.server) !== undefined) return false;
+    return obstacle !== 'no-identity' || after.all === undefined || table.isUpdated;
   });
 }
 

@@ -15,6 +15,8 @@ export interface PublicationEntry {
 export interface Publication {
   /** The transaction that created it or last changed its options or its owner. Unset if it is only planned. */
   readonly changedBy?: string;
+  /** Whether the connector's user is its owner. */
+  readonly isOwn: boolean;
   /** The entry for FOR ALL TABLES, if the publication has one. */
   readonly all: PublicationEntry | undefined;
   /** The entries for single tables, by the table's OID. */
@@ -29,6 +31,13 @@ export interface Publication {
   readonly operations: Readonly<Record<'c' | 'u' | 'd' | 't', boolean>>;
 }
 
+/** The name of each operation in a publication's parameter `publish`, by its letter in `skipped.operations`. */
+export const OPERATIONS = new Map([
+  ['c', 'insert'],
+  ['u', 'update'],
+  ['d', 'delete'],
+  ['t', 'truncate'],
+] as const);
 /** From this version on, generated columns can be published, and must be if they are in the replica identity. */
 export const GENERATED_VERSION = 18;
 /** From this version on, there are row filters, column lists and published schemas. */
@@ -38,10 +47,11 @@ const FILTERS = `, prqual IS NOT NULL AS "hasRowFilter", CASE WHEN prattrs IS NO
 
 export async function readPublication(sql: Connection, { version }: Server, name: string): Promise<Publication | undefined> {
   const [found] = await sql.query<
-    Pick<Publication, 'changedBy' | 'isViaRoot' | 'hasGenerated' | 'operations'> & { id: number; isForAll: boolean }
+    Pick<Publication, 'changedBy' | 'isOwn' | 'isViaRoot' | 'hasGenerated' | 'operations'> & { id: number; isForAll: boolean }
   >(
     'look for the publication',
     `SELECT oid AS id, xmin::text AS "changedBy", puballtables AS "isForAll", pubviaroot AS "isViaRoot",
+       pg_get_userbyid(pubowner) = current_user AS "isOwn",
        to_jsonb(p) @> '{"pubgencols": "s"}' AS "hasGenerated",
        json_build_object('c', pubinsert, 'u', pubupdate, 'd', pubdelete, 't', pubtruncate) AS operations
      FROM pg_publication p WHERE pubname = $1`,

@@ -74,6 +74,15 @@ export class StaleDetector {
     this.fingerprints.baseline = this.#baselineOf(reading);
   }
 
+  /** Notes that the publication was replaced between two readings without a gap, so that no table is stale because of that. */
+  keepRoutes(before: CatalogReading, after: CatalogReading): void {
+    for (const [name, stored] of this.fingerprints.tables) {
+      const route = after.captured.get(name)?.fingerprint.route;
+      const isCurrent = stored.route === before.captured.get(name)?.fingerprint.route;
+      if (route !== undefined && isCurrent) this.fingerprints.set({ ...stored, route });
+    }
+  }
+
   /** Notes that the stream has a gap, so that every table is stale: those that the topics know, and those that exist now. */
   loseAll(reading: CatalogReading, reason: string): void {
     const current = Array.from(reading.captured.values(), ({ fingerprint }) => fingerprint);
@@ -201,8 +210,9 @@ export class StaleDetector {
     // What happened to its storage before that change is unknown, so compare only its columns and its key.
     const { parts, droppedColumns } = current.fingerprint;
     const difference = stored && findDifference({ ...stored, parts, droppedColumns }, current, new Set());
-    // Without snapshots, the user does not want the earlier rows.
-    return difference ?? (takesSnapshots(this.#session.config) ? JOINED : undefined);
+    // Without snapshots, the user does not want the rows from before the capture. A table that was created since then has no such rows.
+    const isNew = stored === undefined && current.fingerprint.oid > (this.fingerprints.baseline?.newestTable ?? Infinity);
+    return difference ?? (takesSnapshots(this.#session.config) || isNew ? JOINED : undefined);
   }
 
   /** Handles a table that has a fingerprint and is no longer captured. `existing` has the names of all tables. */

@@ -6,6 +6,8 @@ import type { CurrentTable } from './reading.ts';
 
 export const KEY_CHANGED = 'Its key has changed.';
 export const REPLACED = 'It was replaced by another table of the same name.';
+/** The fingerprint of the default replica identity, in a table without a primary key. */
+const NO_IDENTITY = 'd';
 const REWRITTEN = 'It or one of its partitions was rewritten or truncated.';
 
 export const columnGone = (name: string) => `Its column ${name} was dropped or renamed.`;
@@ -28,7 +30,7 @@ export function findDifference(stored: TableFingerprint, current: CurrentTable, 
   if (difference !== undefined) return difference;
   if (!isDeepStrictEqual(stored.key, now.key)) return KEY_CHANGED;
   if (stored.keySchema !== undefined && stored.keySchema !== now.keySchema) return 'The definition of its key has changed.';
-  if (stored.identity !== undefined && stored.identity !== now.identity) return 'Its replica identity has changed.';
+  if (hasOtherIdentity(stored, now)) return 'Its replica identity has changed.';
   return moved.every(({ oid }) => compacted.has(oid)) ? undefined : REWRITTEN;
 }
 
@@ -36,6 +38,11 @@ export function findDifference(stored: TableFingerprint, current: CurrentTable, 
 export function findDifferenceOfEmpty(current: CurrentTable): string | undefined {
   const { fingerprint } = current;
   return findDifference({ ...fingerprint, parts: [] }, current, new Set());
+}
+
+/** Whether the replica identity has changed. A table that had none has had no updates or deletes, so giving it one does not count. */
+function hasOtherIdentity({ identity }: TableFingerprint, now: TableFingerprint): boolean {
+  return identity !== undefined && identity !== now.identity && identity !== NO_IDENTITY;
 }
 
 function findColumnDifference(stored: TableFingerprint, current: CurrentTable, hasNewFile: boolean): string | undefined {

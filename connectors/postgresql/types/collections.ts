@@ -14,11 +14,12 @@ function readQuoted(text: string, start: number): [value: string, end: number] {
   return [value + text.slice(from, at), at + 1];
 }
 
-/** Reads `{a,"b c",NULL}`. Bounds, as in `[0:1]={a,b}`, are dropped. @throws UnfitValueError */
-export function parseArray(text: string, delimiter = ','): (string | null)[] {
+/** Reads `{a,"b c",NULL}`. @throws UnfitValueError for what a list cannot hold: several dimensions, or bounds as in `[0:1]={a,b}`. */
+export function parseArray(text: string, delimiter = ',', type = 'its type'): (string | null)[] {
+  if (text[0] === '[') throw new UnfitValueError(`an array whose first index is not 1. Add ${type} to text.types.`);
+  if (text[1] === '{') throw new UnfitValueError(`an array with more than one dimension. Add ${type} to text.types.`);
   const elements: (string | null)[] = [];
-  for (let at = text.indexOf('{') + 1; at < text.length - 1; at++) {
-    if (text[at] === '{') throw new UnfitValueError('an array with more than one dimension. Name its type, such as _int4, in text.types.');
+  for (let at = 1; at < text.length - 1; at++) {
     if (text[at] === '"') {
       const [value, end] = readQuoted(text, at);
       elements.push(value);

@@ -49,9 +49,10 @@ function readPath(text: string) {
   return shapeOf('path', numbersOf(text), { closed: String(text[0] === '(') });
 }
 
+/** A ring in WKB ends with its first point. That is added even if the polygon ends with it too, so that no two polygons look alike. */
 function readPolygon(text: string) {
   const ring = numbersOf(text);
-  return shapeOf('polygon', ring[0] === ring.at(-2) && ring[1] === ring.at(-1) ? ring : [...ring, ...ring.slice(0, 2)]);
+  return shapeOf('polygon', [...ring, ...ring.slice(0, 2)]);
 }
 
 function readLine(text: string) {

@@ -30,8 +30,9 @@ const vector = (name: string, type: Schema['type'], read: Codec['read']): Codec 
 const STRING = textual({ type: 'string' });
 const JSON_TEXT = textual(logical('string', 'data.Json'));
 const INT64 = numeric('int64', (text) => (text.length < 16 ? Number(text) : int64(BigInt(text))));
+/** A `varbit` is among them, because Debezium's bytes do not say how many leading zeros it has. */
 const STRINGS =
-  'text varchar bpchar char name citext isbn inet cidr macaddr macaddr8 int4range int8range numrange tsrange tstzrange daterange';
+  'text varchar bpchar char name citext varbit isbn inet cidr macaddr macaddr8 int4range int8range numrange tsrange tstzrange daterange';
 const SPARSE_VECTOR = logical('struct', 'data.SparseDoubleVector', {
   doc: 'Sparse double vector',
   fields: fieldsOf({ dimensions: { type: 'int16' }, vector: { type: 'map', keys: { type: 'int16' }, values: { type: 'double' } } }),
@@ -61,20 +62,24 @@ const FIXED = new Map<string, Codec>([
     ...GEOMETRIC,
   }),
 ]);
-/** Debezium has no schema for arrays of these. */
+/** Debezium counts arrays of these among the unknown types. */
 const NO_ARRAYS = new Set(['money', 'name', 'interval', 'bit', 'varbit', 'xml', 'point']);
-const DELIMITERS = new Map(Object.entries({ box: ';', geometry: ':', geography: ':' }));
 
 /** Whether `text.types` names this type, so that its values stay in PostgreSQL's text form. */
 export const isText = ({ name }: ColumnType, config: Config) => config['text.types'].includes(name);
 
-/** Returns the codec for a type, or undefined if columns of that type are left out. */
+/**
+ * Returns the codec for a type. A type without a schema of its own keeps PostgreSQL's text, unless `include.unknown.datatypes` is set.
+ * Returns undefined if that key leaves the type out.
+ */
 export function createCodec(type: ColumnType, options: TypeOptions): Codec | undefined {
-  const { element } = type;
-  if (isText(type, options.config)) return STRING;
-  const known = element === undefined ? scalarCodec(type, options) : arrayCodec(element, options);
-  if (known !== undefined || !options.config['include.unknown.datatypes']) return known;
-  return binaryCodec(options.config, (text) => Buffer.from(text));
+  const { config } = options;
+  if (type.isNested || isText(type, config)) return STRING;
+  const known = type.element === undefined ? scalarCodec(type, options) : arrayCodec(type, type.element, options);
+  if (known !== undefined) return known;
+  const asBytes = config['include.unknown.datatypes'];
+  if (asBytes === undefined) return STRING;
+  return asBytes ? binaryCodec(config, (text) => Buffer.from(text)) : undefined;
 }
 
 function scalarCodec({ name, modifier, labels }: ColumnType, { config, moneyScale }: TypeOptions): Codec | undefined {
@@ -83,7 +88,7 @@ function scalarCodec({ name, modifier, labels }: ColumnType, { config, moneyScal
     case 'numeric':
       return numericCodec(config['decimal.handling.mode'], modifier);
     case 'money':
-      return moneyCodec(config['decimal.handling.mode'], config['money.fraction.digits'], moneyScale);
+      return moneyCodec(config['decimal.handling.mode'], config['money.fraction.digits'] ?? Math.max(2, moneyScale), moneyScale);
     case 'date':
       return dateCodec(config['time.precision.mode']);
     case 'time':
@@ -93,12 +98,11 @@ function scalarCodec({ name, modifier, labels }: ColumnType, { config, moneyScal
     case 'timestamptz':
       return zonedTimestampCodec(modifier);
     case 'interval':
-      return intervalCodec(config['interval.handling.mode']);
+      return intervalCodec(config['interval.handling.mode'] ?? 'string');
     case 'bytea':
       return binaryCodec(config, (text) => Buffer.from(text.slice(2), 'hex'));
     case 'bit':
-    case 'varbit':
-      return bitsCodec(modifier < 0 ? 2 ** 31 - 1 : modifier);
+      return modifier < 0 ? STRING : bitsCodec(modifier);
     case 'hstore':
       return hstoreCodec(config['hstore.handling.mode']);
     default:
@@ -106,18 +110,17 @@ function scalarCodec({ name, modifier, labels }: ColumnType, { config, moneyScal
   }
 }
 
-function arrayCodec(type: ColumnType, options: TypeOptions): Codec | undefined {
-  const codec = createCodec(type, options);
-  const asText = isText(type, options.config);
-  if (codec === undefined || (NO_ARRAYS.has(type.name) && !asText)) return undefined;
-  // Elements are optional, except in an array of enums, where Debezium's schema does not allow null.
-  const items = { ...codec.schema, optional: type.labels === undefined || asText };
-  const readElement = (text: string | null) => {
-    if (text === null && !items.optional) throw new UnfitValueError('NULL in an array of enums. Name the type in text.types.');
-    return text === null ? null : codec.read(text);
+function arrayCodec({ name, delimiter }: ColumnType, element: ColumnType, options: TypeOptions): Codec | undefined {
+  const { config } = options;
+  const codec = createCodec(element, options);
+  const isUnknown = config['include.unknown.datatypes'] !== undefined && NO_ARRAYS.has(element.name) && !isText(element, config);
+  if (codec === undefined || isUnknown) return undefined;
+  const readElement = (text: string | null) => (text === null ? null : codec.read(text));
+  return {
+    schema: { type: 'array', items: { ...codec.schema, optional: true } },
+    zero: '{}',
+    read: (text) => parseArray(text, delimiter, name).map(readElement),
   };
-  const delimiter = DELIMITERS.get(type.name);
-  return { schema: { type: 'array', items }, zero: '{}', read: (text) => parseArray(text, delimiter).map(readElement) };
 }
 
 function binaryCodec(config: Config, bytesOf: (text: string) => Buffer): Codec {
@@ -125,7 +128,7 @@ function binaryCodec(config: Config, bytesOf: (text: string) => Buffer): Codec {
   return { schema, zero: '', read: (text) => encode(bytesOf(text)) };
 }
 
-/** The codec for bit strings, which become the bytes of a little-endian number without leading zeros. bit(1) becomes a boolean. */
+/** The codec for bit strings of a fixed length, which become the bytes of a little-endian number without leading zeros. bit(1) becomes a boolean. */
 function bitsCodec(length: number): Codec {
   if (length === 1) return { schema: { type: 'boolean' }, zero: '0', read: (text) => text === '1' };
   const read = (text: string) => {
@@ -150,10 +153,11 @@ function readSparseVector(text: string): Value {
 
 /**
  * Returns the placeholder that a record carries for a TOAST value (a large value that PostgreSQL does not send again if it is unchanged).
- * Returns undefined if the column's schema cannot represent a placeholder.
+ * Returns undefined if the configuration asks for none, or the column's schema cannot represent it.
  */
 export function placeholderOf(type: ColumnType, schema: Schema, config: Config): Value | undefined {
   const given = config['unavailable.value.placeholder'];
+  if (given === undefined) return undefined;
   const bytes = given.startsWith('hex:') ? Buffer.from(given.slice(4), 'hex') : Buffer.from(given);
   const text = bytes.toString();
   if (isText(type, config)) return text;

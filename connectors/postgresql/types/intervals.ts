@@ -7,7 +7,7 @@ import type { Config } from '../config.ts';
 const MONTH_SECONDS = 2_629_800n;
 const INTERVAL = /^(?:(\S+) years? ?)?(?:(\S+) mons? ?)?(?:(\S+) days? ?)?(?:([+-]?)(\d+):(\d+):(\d+)(?:\.(\d+))?)?$/;
 
-export function intervalCodec(mode: Config['interval.handling.mode']): Codec {
+export function intervalCodec(mode: NonNullable<Config['interval.handling.mode']>): Codec {
   const read = (text: string) => {
     const parts = INTERVAL.exec(text);
     if (parts === null && mode === 'string') return text;

@@ -10,7 +10,7 @@ export interface SourceTable extends Disposable {
   /** Returns the record of any row. For an empty table, it returns that of a made-up row, which still has the topic and the schemas. */
   sample(): Promise<SourceRecord>;
   /**
-   * Yields a record for each row, as a snapshot does, in any order. Where the record would alter a value, it has the database's own text
+   * Yields a record for each row, as a snapshot does, in any order. Where the record would alter a value, it has the database's own form
    * instead, so that the altered value in a copy shows as a difference.
    */
   scan(): AsyncIterable<readonly SourceRecord[]>;
@@ -32,7 +32,7 @@ export interface TimeZone {
  *   bits         a number whose text has binary digits
  *   char         text whose trailing spaces mean nothing
  *   timestamp    a local date and time. An `instant` is one in UTC. `zone` converts between the two, and is UTC by default.
- *   interval     a duration, with Debezium's month of 30.4375 days
+ *   interval     a duration, whose months, days and time count separately
  */
 export type ComparedType =
   | { readonly kind: 'number' | 'float' | 'bits' | 'text' | 'char' | 'bytes' | 'uuid' | 'json' | 'date' | 'time' | 'interval' }

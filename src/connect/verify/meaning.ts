@@ -45,6 +45,9 @@ export function refineType(type: ComparedType, schema: Schema | undefined): Comp
       return { kind: timeKindOf(schema) ?? TEXT_KINDS.get(schema.name) ?? TEXT_KINDS.get(schema.type) ?? 'text' };
     case 'number':
       return schema.type === 'float' ? { kind: 'float' } : type;
+    case 'bits':
+      // A record has a bit string of varying length as text, in which leading zeros count.
+      return schema.type === 'string' ? TEXT : type;
     case 'list':
       return { ...type, items: refineType(type.items, schema.items) };
     case 'map':
@@ -63,17 +66,17 @@ export function createMeaningReader(type: ComparedType, schema: Schema | undefin
 }
 
 /**
- * Whether a record's value says the same as the database's own text for it. A source uses it in `SourceTable.scan`, to notice the values
- * that its records alter. The returned function takes values with the schema `schema`.
+ * Whether a record's value says the same as the database's own form of it, which is usually text. A source uses it in `SourceTable.scan`,
+ * to notice the values that its records alter. The returned function takes values with the schema `schema`.
  */
-export function createValueCheck(type: ComparedType, schema: Schema): (value: Value, text: string) => boolean {
+export function createValueCheck(type: ComparedType, schema: Schema): (value: Value, own: NonNullable<Value>) => boolean {
   const readValue = createMeaningReader(type, schema, false);
-  const readText = createMeaningReader(type, undefined, true);
-  return (value, text) => {
+  const readOwn = createMeaningReader(type, undefined, true);
+  return (value, own) => {
     if (value === null) return false;
-    const own = readValue(value);
-    const given = readText(text);
-    return own === given || Object.is(own, given);
+    const recorded = readValue(value);
+    const stored = readOwn(own);
+    return recorded === stored || spell(recorded) === spell(stored);
   };
 }
 

@@ -7,8 +7,11 @@ import type { ComparedType, TimeZone } from '../api/verify.ts';
 
 export type TimeKind = 'date' | 'time' | 'interval' | 'timestamp' | 'instant';
 
-/** The nanoseconds since 1970, since midnight, or of a duration. PostgreSQL also has two infinite dates. */
-export type Nanoseconds = bigint | 'infinity' | '-infinity';
+/**
+ * The nanoseconds since 1970, since midnight, or of a duration. It is text for what no count can say: an infinite date, a time of day with
+ * an offset, and a duration with months or days, whose lengths vary.
+ */
+export type TimeMeaning = bigint | string;
 
 const MICROSECOND = 1_000n;
 const MILLISECOND = 1_000_000n;
@@ -52,8 +55,6 @@ const TIME = new RegExp(`^(-?)${CLOCK}${OFFSET}$`);
 const TIMESTAMP = new RegExp(String.raw`^([+-]?\d{4,7})-(\d\d)-(\d\d)(?:[T ]${CLOCK})?${OFFSET}( BC)?$`);
 const PART = String.raw`(?:(-?\d+)`;
 const DURATION = new RegExp(String.raw`^P${PART}Y)?${PART}M)?${PART}D)?(?:T${PART}H)?${PART}M)?(?:(-?)(\d+)(?:\.(\d{1,9}))?S)?)?$`);
-/** The seconds in the parts of {@link DURATION}, from the years to the minutes. */
-const DURATION_SECONDS = [31_557_600n, 2_629_800n, 86_400n, 3_600n, 60n];
 
 /** Returns what a schema's values are, if they are dates, times or durations. */
 export function timeKindOf(schema: Schema | undefined): TimeKind | undefined {
@@ -68,7 +69,7 @@ export function createTimeReader(
   type: ComparedType,
   schema: Schema | undefined,
   isStored: boolean,
-): (value: Value) => Nanoseconds | undefined {
+): (value: Value) => TimeMeaning | undefined {
   const { kind } = type;
   const [ownKind, ownUnit] = LOGICAL_TIMES.get(schema?.name) ?? [];
   const unit = ownUnit ?? (kind === 'date' ? DAY : isStored ? MICROSECOND : MILLISECOND);
@@ -115,13 +116,13 @@ function moveToZone(time: bigint, isInstant: boolean, wantsInstant: boolean, zon
   return time + (moved - micros) * MICROSECOND;
 }
 
-/** Reads a time of day, which MySQL lets be negative or longer than a day. One with an offset is moved to UTC. */
-function parseTime(text: string): bigint | undefined {
+/** Reads a time of day, which MySQL lets be negative or longer than a day. */
+function parseTime(text: string): TimeMeaning | undefined {
   const [, sign, hours, minutes, seconds, fraction, offset = 'Z'] = TIME.exec(text) ?? [];
   if (hours === undefined) return undefined;
   const time = BigInt(clockNanos(hours, minutes, seconds, fraction));
-  if (offset === 'Z') return sign === '-' ? -time : time;
-  return (time - BigInt(offsetSeconds(offset)) * SECOND + DAY) % DAY;
+  if (offsetSeconds(offset) === 0) return sign === '-' ? -time : time;
+  return formatClock(time) + formatOffset(offsetSeconds(offset));
 }
 
 /** Reads a date or a timestamp, in ISO 8601 or as a database prints it. One with an offset is moved to UTC. */
@@ -138,13 +139,19 @@ function parseTimestamp(text: string): { readonly time: bigint; readonly hasOffs
   return { time: BigInt(days) * DAY + BigInt(nanos), hasOffset: offset !== undefined };
 }
 
-function parseDuration(text: string): bigint | undefined {
+function parseDuration(text: string): TimeMeaning | undefined {
   const match = DURATION.exec(text);
   if (match === null) return parseTime(text);
-  const whole = DURATION_SECONDS.reduce((sum, seconds, at) => sum + seconds * BigInt(match[at + 1] ?? 0), 0n);
-  const [sign, seconds = '0', fraction = ''] = match.slice(DURATION_SECONDS.length + 1);
+  const [, years = 0, months = 0, days = 0, hours = 0, minutes = 0, sign, seconds = '0', fraction = ''] = match;
   const rest = BigInt(seconds + fraction.padEnd(9, '0'));
-  return whole * SECOND + (sign === '-' ? -rest : rest);
+  const time = (BigInt(hours) * 60n + BigInt(minutes)) * 60n * SECOND + (sign === '-' ? -rest : rest);
+  const allMonths = 12 * Number(years) + Number(months);
+  if (allMonths === 0 && Number(days) === 0) return time;
+  return `${allMonths} months ${Number(days)} days ${formatTime('interval', time)}`;
+}
+
+function formatOffset(seconds: number): string {
+  return (seconds < 0 ? '-' : '+') + formatClock(BigInt(Math.abs(seconds)) * SECOND);
 }
 
 function clockNanos(hours = '0', minutes = '0', seconds = '0', fraction = ''): number {

@@ -13,10 +13,6 @@ interface Line {
   readonly metadata: { readonly topic: string; readonly partition: string; readonly offset: string };
 }
 
-const PLACEHOLDER = Buffer.from('__debezium_unavailable_value');
-/** As text, as bytes, among UUIDs and among numbers. */
-const PLACEHOLDERS = [String(PLACEHOLDER), PLACEHOLDER.toString('base64'), 'b68a35a7-17ad-35b3-af2a-ae46edb4545a', PLACEHOLDER.join()];
-
 export async function rowsOf(server: PostgresqlServer, table: Table, from = table.name): Promise<Rows> {
   const session = await server.connect();
   const { rows } = await session
@@ -43,18 +39,12 @@ export function linesOf(files: ReadonlyMap<string, Buffer>): Line[] {
 export async function replayed(server: PostgresqlServer, table: Table, lines: readonly Line[], values: Values): Promise<Rows> {
   const rows = new Map<string, Record<string, Json>>();
   for (const { key, value } of lines.filter(({ metadata }) => metadata.topic.endsWith(`.${table.name}`))) {
-    const known = Object.entries(value?.after ?? {}).filter(([, json]) => !isPlaceholder(json));
-    if (value?.after) rows.set(JSON.stringify(key), { ...rows.get(JSON.stringify(key)), ...Object.fromEntries(known) });
+    if (value?.after) rows.set(JSON.stringify(key), value.after);
     else rows.delete(JSON.stringify(key));
   }
   const tupleOf = (row: Record<string, Json>) =>
     `(${table.columns.map(({ name, type }) => `${literal(values.textOf(row[name] ?? null, type))}::${type}`)})`;
   return rows.size === 0 ? new Map() : rowsOf(server, table, `(VALUES ${Array.from(rows.values(), tupleOf)}) AS v`);
-}
-
-function isPlaceholder(json: Json): boolean {
-  const text = JSON.stringify(json).replace(/(?:\.0)?"/g, '');
-  return PLACEHOLDERS.some((placeholder) => text.includes(placeholder));
 }
 
 interface Described {

@@ -52,8 +52,6 @@ export class Pipeline {
     this.#converter = seed % 2 === 0 ? 'AvroConverter' : 'JsonConverter';
     this.#form = {
       'text.types': textTypes.join(),
-      'include.unknown.datatypes': true,
-      'interval.handling.mode': 'string',
       'hstore.handling.mode': this.random.pick(['json', 'map']),
     };
   }

@@ -35,14 +35,8 @@ const MORE_VALUES: Readonly<Record<string, readonly string[]>> = {
 /** The values that Debezium's form of a type cannot hold, by the name with which `text.types` keeps them. */
 const INEXACT: Readonly<Record<string, { readonly types: RegExp; readonly values: RegExp }>> = {
   numeric: { types: /^(?:numeric|price)/, values: /NaN|\.\d*0\b/ },
-  varbit: { types: /^varbit/, values: /^(?:0|$)/ },
-  timetz: { types: /^timetz/, values: /[+-](?!00)/ },
-  polygon: { types: /^polygon/, values: /^\((\([^)]*\)).*\1\)$/ },
   _int4: { types: /^integer\[/, values: /^(?:\[|\{\{)/ },
-  _mood: { types: /^mood\[/, values: /NULL/ },
 };
-/** `include.unknown.datatypes` makes bytes of their text. */
-const UNKNOWN = /^(?:pair|pg_lsn|jsonpath|tsquery|int4multirange|xid8|(?:interval|money|bit\(3\)|point)\[\])$/;
 
 export const ALL_TYPES = Object.keys({ ...TYPES, ...EXTREMES, ...MORE_VALUES });
 export const INEXACT_TYPES = Object.keys(INEXACT);
@@ -103,7 +97,6 @@ export class Values {
   /** Returns text that PostgreSQL reads as the type. */
   textOf(json: Json, type: string): string | null {
     if (json === null) return null;
-    if (UNKNOWN.test(type)) return String(bytesOf(json));
     if (Array.isArray(json) && type.endsWith('[]'))
       return `{${json.map((each) => quoted(this.textOf(each, type.slice(0, -2)))).join(type === 'box[]' ? ';' : ',')}}`;
     return this.#isText(type) || typeof json === 'boolean' ? String(json).replace('true', '1').replace('false', '0') : decoded(json, type);
@@ -128,8 +121,6 @@ function decoded(json: Json, type: string): string {
       return `\\x${bytesOf(json).toString('hex')}`;
     case 'bit':
       return bitsOf(json).padStart(Number(type.slice(4, -1)), '0');
-    case 'varbit':
-      return bitsOf(json);
     case 'numeric':
       return typeof json === 'string' ? json : `${signed(bytesOf(fields['value']))}e${-Number(fields['scale'])}`;
     case 'date':

@@ -20,7 +20,7 @@ describe('a JDBC URL', () => {
   });
 
   it.each([
-    ['', 'prefer'],
+    ['', undefined],
     ['ssl', 'verify-full'],
     ['ssl=true', 'verify-full'],
     ['ssl=false', 'prefer'],

@@ -12,7 +12,9 @@ it.each([
 });
 
 it.each([
-  ['mysql', '', 'preferred'],
+  ['mysql', '', undefined],
+  ['mysql', 'useSSL=true', undefined],
+  ['mysql', 'useSSL=true&verifyServerCertificate=false', 'preferred'],
   ['mysql', 'useSSL=false', 'disabled'],
   ['mysql', 'useSSL=true&requireSSL=true', 'required'],
   ['mysql', 'verifyServerCertificate=TRUE', 'verify_ca'],

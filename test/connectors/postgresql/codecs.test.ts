@@ -61,6 +61,7 @@ test('arrays and hstore keep any text', async () => {
     expect(parseHstore(pairs.map((pair) => pair.map(inQuotes).join('=>')).join(', '))).toEqual(new Map(pairs));
   });
   expect(() => parseArray('{{1},{2}}')).toThrow('more than one dimension');
+  expect(() => parseArray('[0:1]={1,2}')).toThrow('first index');
 });
 
 test('an LSN keeps all 64 bits, in the stream, as text and in an offset', async () => {

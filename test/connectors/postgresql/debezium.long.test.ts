@@ -18,7 +18,7 @@ import {
   topicDifferences,
 } from '../debezium.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
-import { DEFAULTS, EXTREMES, SETUP, TYPES } from './all-types.ts';
+import { TYPES as ALL_TYPES, DEFAULTS, EXTREMES, SETUP } from './all-types.ts';
 import { brief, NAME, setUp } from './capture.ts';
 
 let server: PostgresqlServer;
@@ -49,6 +49,23 @@ function comparable({ key, value, headers }: Text): Json {
   forget(kept, '__debezium.context.runId');
   return { key: key === null ? null : parseExact(key, 20), value: parsed, headers: kept };
 }
+
+/** Debezium's defaults, where ours differ. */
+const AS_DEBEZIUM = {
+  'publication.autocreate.mode': 'all_tables',
+  'interval.handling.mode': 'numeric',
+  'include.unknown.datatypes': false,
+  'event.converting.failure.handling.mode': 'warn',
+  'unavailable.value.placeholder': '__debezium_unavailable_value',
+};
+/** The types and values that Debezium alters, and for which it has no key. */
+const ALTERED = { types: /^(?:varbit|mood\[)/, values: /^\[0:1\]|^\{?\d\d:[\d:.]+[+-](?!00)/ };
+const TYPES = Object.fromEntries(
+  Object.entries(ALL_TYPES)
+    .filter(([type]) => !ALTERED.types.test(type))
+    .map(([type, values]) => [type, values.filter((value) => !ALTERED.values.test(value))] as const)
+    .filter(([, values]) => values.length > 0),
+);
 
 const MODES: readonly GivenConfig[] = [
   { 'skipped.operations': 'none' },
@@ -164,7 +181,7 @@ async function randomChanges(): Promise<string[]> {
 
 test('the same changes give the same records, in each mode', async () => {
   const { database, sql, connect, login, until, records } = await setUp(server, TABLES);
-  const configs = MODES.map((mode, at) => ({ ...login, ...mode, 'topic.prefix': `mode${at}`, 'slot.name': `ours_${at}` }));
+  const configs = MODES.map((mode, at) => ({ ...login, ...AS_DEBEZIUM, ...mode, 'topic.prefix': `mode${at}`, 'slot.name': `ours_${at}` }));
   await using debezium = startDebezium(configs.map((config, at) => ({ ...config, 'slot.name': `theirs_${at}` })));
   const converters = { 'key.converter.replace.null.with.default': false, 'value.converter.replace.null.with.default': false };
   for (const config of configs) await connect.create(config['topic.prefix'], { ...config, ...converters });
@@ -186,7 +203,13 @@ test('the same signal gives the same records of an incremental snapshot', async 
   const signals = 'CREATE TABLE signals (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048))';
   const rows = `INSERT INTO pairs SELECT n % 3, 'b' || n / 3, n FROM generate_series(1, 9) n`;
   const { sql, connect, login, until, records } = await setUp(server, `${TABLES}; ${signals}; ${rows}`);
-  const config = { ...login, 'snapshot.mode': 'no_data', 'signal.data.collection': 'public.signals', 'incremental.snapshot.chunk.size': 2 };
+  const config = {
+    ...login,
+    ...AS_DEBEZIUM,
+    'snapshot.mode': 'no_data',
+    'signal.data.collection': 'public.signals',
+    'incremental.snapshot.chunk.size': 2,
+  };
   await using debezium = startDebezium([{ ...config, 'slot.name': 'theirs_signals' }]);
   await connect.create(NAME, {
     ...config,

@@ -18,7 +18,6 @@ const tableOf = (rows: number, name = 't') => `
 const GATE = `CREATE FUNCTION gate(n int) RETURNS bool LANGUAGE plpgsql AS
   $$ BEGIN WHILE NOT pg_try_advisory_xact_lock_shared(n) LOOP PERFORM pg_sleep(0.02); END LOOP; RETURN true; END $$;`;
 const SIGNALS = 'CREATE TABLE signals (id varchar(42) PRIMARY KEY, type varchar(32) NOT NULL, data varchar(2048));';
-const PLACEHOLDERS = /has a placeholder for each large value/;
 
 let server: PostgresqlServer;
 beforeAll(async () => {
@@ -172,7 +171,7 @@ describe('paging', () => {
     });
     const types = `CREATE SCHEMA far; CREATE EXTENSION citext SCHEMA far; CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy');
       CREATE DOMAIN feeling AS mood; CREATE TYPE pair AS (n int, t text);`;
-    const { snapshot, changes } = await started(types + tables.join(''), { 'incremental.snapshot.chunk.size': 1, 'text.types': 'record' });
+    const { snapshot, changes } = await started(types + tables.join(''), { 'incremental.snapshot.chunk.size': 1 });
     expect(await snapshot('public.[ab]\\d+')).toMatchObject({ state: 'done', completed: 2 * tables.length });
     for (const [at, [type, values]] of Object.entries(KEYS).entries())
       for (const [table, count] of [[`a${at}`, values.length] as const, [`b${at}`, 2 * values.length] as const])
@@ -341,7 +340,7 @@ test('a table is added while changes go on, by a user who cannot write, and its 
   await isStale();
   await expectCopy('u');
   await expectCopy('v');
-  await shows(PLACEHOLDERS);
+  await shows();
   await connect.ask((all, call) => all.restartTask(NAME, 0, call));
   await snapshot('public.t');
   await shows();

@@ -12,7 +12,10 @@ const PUBLISH = 'CREATE PUBLICATION dbz_publication FOR';
 const PUBLISHED = 'SELECT tablename FROM pg_publication_tables ORDER BY 1';
 const FULL = 'ALTER TABLE t REPLICA IDENTITY FULL;';
 const UPDATED = 'CREATE TABLE log AS SELECT 1 AS id; UPDATE log SET id = 2; SELECT pg_stat_force_next_flush();';
-const FILTERED = { 'publication.autocreate.mode': 'filtered', 'status.update.interval.ms': 100 };
+/** The default mode, with quick checks of the catalogs. */
+const FILTERED = { 'status.update.interval.ms': 100 };
+const ALL_TABLES = { 'publication.autocreate.mode': 'all_tables' };
+const DISABLED = { 'publication.autocreate.mode': 'disabled' };
 const only = (table: string) => ({ 'table.include.list': `public.${table}` });
 const generated = (kind: string) => `${TABLE} ALTER TABLE t ADD twice int GENERATED ALWAYS AS (id * 2) ${kind};`;
 
@@ -23,9 +26,14 @@ beforeAll(async () => {
 afterAll(() => server.close());
 
 test.each<[string, string, GivenConfig, RegExp]>([
-  ['a partitioned table', PARTITIONED, only('t'), /No changes of public.t arrive.*root=true/],
-  ['a partition', PARTITIONED, { ...only('part'), 'publish.via.partition.root': true }, /No changes of public.part arrive.*root=false/],
-  ['a missing table', `${TABLES} ${PUBLISH} TABLE t`, {}, /No changes of public.u arrive. Add/],
+  ['a partitioned table', PARTITIONED, { ...ALL_TABLES, ...only('t') }, /No changes of public.t arrive.*root=true/],
+  [
+    'a partition',
+    PARTITIONED,
+    { ...ALL_TABLES, ...only('part'), 'publish.via.partition.root': true },
+    /No changes of public.part arrive.*root=false/,
+  ],
+  ['a missing table', `${TABLES} ${PUBLISH} TABLE t`, DISABLED, /No changes of public.u arrive. Add/],
   ['an unlogged table', `${TABLES} ALTER TABLE u SET UNLOGGED`, FILTERED, /public.u arrive.*SET LOGGED/],
   [
     'an unlogged partition',
@@ -33,12 +41,51 @@ test.each<[string, string, GivenConfig, RegExp]>([
     { ...FILTERED, ...only('t') },
     /public.part arrive.*SET LOGGED/,
   ],
-  ['a view', `${TABLE} CREATE VIEW v AS TABLE t`, only('t,public.v'), /No table matches public.v/],
   ['a row filter', `${TABLE} ${PUBLISH} TABLE t WHERE (id > 5)`, FILTERED, /row filter for public.t/],
   ['a column list', `${TABLE} ${PUBLISH} TABLE t (id)`, {}, /Changes lack public.t.note/],
   ['a virtual column', generated('VIRTUAL'), {}, /Changes lack public.t.twice/],
   ['missing operations', `${TABLE} ${PUBLISH} TABLES IN SCHEMA public WITH (publish = 'insert')`, {}, /each update, delete\./],
-  ['a table without a key', `${TABLE} CREATE TABLE log (id int)`, only('t'), /no key or replica identity in public.log/],
+  ['a deferrable key', `CREATE TABLE t (id int PRIMARY KEY DEFERRABLE); ${FULL}`, {}, /public.t is deferrable/],
+  [
+    'a foreign partition',
+    `CREATE FOREIGN DATA WRAPPER mock; CREATE SERVER far FOREIGN DATA WRAPPER mock; CREATE TABLE t (id int) PARTITION BY LIST (id);
+     CREATE FOREIGN TABLE part PARTITION OF t DEFAULT SERVER far`,
+    {},
+    /foreign partitions of public.t/,
+  ],
+])('validation refuses %s', async (_, statements, config, message) => {
+  const { validate } = await setUp(server, statements);
+  expect((await validate(config)).problems).toEqual([expect.stringMatching(message)]);
+});
+
+test('a task that validation could not check refuses too, before it creates anything', async () => {
+  const { create, failure, sql, slot } = await setUp(server, 'CREATE TABLE t (id int PRIMARY KEY DEFERRABLE)');
+  await server.stop();
+  await create();
+  await server.restart();
+  expect(await failure()).toContain('public.t is deferrable');
+  expect([await slot(), await sql(PUBLISHED)]).toEqual([undefined, []]);
+});
+
+test.each([
+  [`ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')`, /leaves out each delete/],
+  ['ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id) DEFERRABLE', /public.t is deferrable/],
+  ['ALTER TABLE t ADD twice int GENERATED ALWAYS AS (id * 2) VIRTUAL', /Changes lack public.t.twice/],
+])('a running task fails after %s', async (statement, reason) => {
+  const { start, sql, failure } = await setUp(server, TABLE);
+  await start(FILTERED);
+  await sql(statement);
+  expect(await failure()).toMatch(reason);
+});
+
+test.each<[string, string, GivenConfig, RegExp]>([
+  ['a view', `${TABLE} CREATE VIEW v AS TABLE t`, only('t,public.v'), /No table matches public.v/],
+  [
+    'a table without a key',
+    `${TABLE} CREATE TABLE log (id int)`,
+    { ...ALL_TABLES, ...only('t') },
+    /no key or replica identity in public.log/,
+  ],
 ])('validation and the status both tell of %s', async (_, statements, config, message) => {
   const { validate, start, shows } = await setUp(server, statements);
   expect((await validate(config)).warnings).toContainEqual(expect.stringMatching(message));
@@ -47,10 +94,24 @@ test.each<[string, string, GivenConfig, RegExp]>([
 });
 
 describe("the application's UPDATE", () => {
+  test('works on a captured table without a key, and on a later table that is not captured', async () => {
+    const { start, sql, changes } = await setUp(server, 'CREATE TABLE t AS SELECT 1 AS id');
+    await start(only('t'));
+    await sql(`UPDATE t SET id = 2; ${UPDATED}`);
+    expect((await changes('t', 2))[1]).toMatchObject({ before: { id: 1 }, after: { id: 2 } });
+  });
+
+  test('works again on a published table that has lost its key', async () => {
+    const { start, sql, until } = await setUp(server, TABLE);
+    await start(FILTERED);
+    await sql('ALTER TABLE t DROP CONSTRAINT t_pkey');
+    await until(async () => void (await sql('UPDATE t SET id = 2')));
+  });
+
   test('is protected if the statistics are lost, as after a crash', async () => {
     const { validate, sql } = await setUp(server, `${TABLE} ${UPDATED} ANALYZE log`);
     await sql('SELECT pg_stat_reset()');
-    expect((await validate()).problems).toEqual([expect.stringContaining('refuse UPDATE and DELETE on public.log.')]);
+    expect((await validate(ALL_TABLES)).problems).toEqual([expect.stringContaining('refuse UPDATE and DELETE on public.log.')]);
   });
 
   test.each([
@@ -66,10 +127,10 @@ describe("the application's UPDATE", () => {
   ])('is said to fail exactly if it does, in case %#', async (statements) => {
     const { validate, sql } = await setUp(server, statements);
     const [update] = await Promise.allSettled([sql('UPDATE t SET id = id')]);
-    expect((await validate()).warnings.join().includes('refuses UPDATE')).toBe(update.status === 'rejected');
+    expect((await validate(DISABLED)).warnings.join().includes('refuses UPDATE')).toBe(update.status === 'rejected');
   });
 
-  test.each([{}, FILTERED])('works on a table with a stored generated column, whose value arrives, with %o', async (config) => {
+  test.each([ALL_TABLES, FILTERED])('works on a table with a stored generated column, whose value arrives, with %o', async (config) => {
     const { start, sql, changes } = await setUp(server, generated('STORED') + FULL);
     await start(config);
     await sql(`UPDATE t SET note = 'a'`);
@@ -77,9 +138,9 @@ describe("the application's UPDATE", () => {
   });
 
   test.each([
-    ['log', TABLE + UPDATED, only('t')],
-    ['log', TABLE + UPDATED, FILTERED],
-    ['t', generated('VIRTUAL') + FULL, {}],
+    ['log', TABLE + UPDATED, { ...ALL_TABLES, ...only('t') }],
+    ['t', `${TABLE} ALTER TABLE t REPLICA IDENTITY NOTHING`, {}],
+    ['t', generated('VIRTUAL') + FULL, { 'column.exclude.list': 'public.t.twice' }],
   ])('is not broken by a new publication, in case %#', async (table, statements, config) => {
     const { validate, create, failure, sql, slot } = await setUp(server, statements);
     const reason = `refuse UPDATE and DELETE on public.${table}.`;
@@ -93,15 +154,13 @@ describe("the application's UPDATE", () => {
     expect(await slot()).toBeUndefined();
   });
 
-  test('is not broken by a restart, on a new table that the lists match', async () => {
-    const { start, stop, resume, sql, shows, changes } = await setUp(server, TABLE);
+  test('is not broken by a new table without a key that the lists match, which stops the task', async () => {
+    const { start, sql, failure } = await setUp(server, TABLE);
     await start(FILTERED);
-    await stop();
-    await sql(`${UPDATED} INSERT INTO t VALUES (2)`);
-    await resume();
-    await changes('t', 2);
-    await shows(/No changes of public.log arrive.*needs a primary key/, /copies of public.log are stale/);
+    await sql(UPDATED);
+    expect(await failure()).toMatch(/public.log.*has no key/);
     await sql('UPDATE log SET id = 3');
+    expect(await sql(PUBLISHED)).toEqual([{ tablename: 't' }]);
   });
 });
 
@@ -109,10 +168,10 @@ describe('while the task runs', () => {
   const isStale = ({ until, connect }: Awaited<ReturnType<typeof setUp>>, ...tables: string[]) =>
     until(async () => expect(Object.keys(await staleTables(connect, NAME))).toEqual(tables));
 
-  test('a table that is new is published and read', async () => {
+  test.each(['initial', 'no_data'])('a table that is new is published and read, with snapshot.mode=%s', async (mode) => {
     const capture = await setUp(server, TABLE);
     const { start, sql, changes, until } = capture;
-    await start(FILTERED);
+    await start({ ...FILTERED, 'snapshot.mode': mode });
     await sql('CREATE TABLE u (id int PRIMARY KEY); INSERT INTO u VALUES (2)');
     await until(async () => expect(brief(await changes('u'))).toContain('r:2'));
     await isStale(capture);
@@ -124,11 +183,11 @@ describe('while the task runs', () => {
   ])('a published table that %s', async (_, first, later, left) => {
     const capture = await setUp(server, TABLES);
     const { start, stop, create, resume, sql, changes } = capture;
-    await start({ 'table.include.list': first });
+    await start({ ...ALL_TABLES, 'table.include.list': first });
     holdResyncs();
     for (const [at, list] of later.entries()) {
       await stop();
-      await create({ 'table.include.list': list });
+      await create({ ...ALL_TABLES, 'table.include.list': list });
       await resume();
       await sql(`INSERT INTO t VALUES (${10 + at})`);
       await changes('t', 2 + at);
@@ -144,7 +203,7 @@ describe('while the task runs', () => {
   test('a snapshot of one late table leaves the other stale', async () => {
     const capture = await setUp(server, `${TABLES} CREATE TABLE v (id int PRIMARY KEY)`);
     const { start, stop, create, resume, catchUp } = capture;
-    await start({ 'table.include.list': 'public.t' });
+    await start({ ...ALL_TABLES, 'table.include.list': 'public.t' });
     holdResyncs();
     for (const config of [{ 'snapshot.mode': 'always', 'snapshot.include.collection.list': 'public.u' }, {}]) {
       await stop();

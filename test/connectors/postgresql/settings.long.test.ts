@@ -9,7 +9,7 @@ import type { GivenConfig } from 'flotilla/connect/testing';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { testCertificates } from '../../security/certificates.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
-import { brief, NAME, setUp } from './capture.ts';
+import { brief, NAME, replay, setUp } from './capture.ts';
 
 const TABLE = 'CREATE TABLE t (id int PRIMARY KEY, note text); INSERT INTO t VALUES (1);';
 const PARTITIONED = `CREATE TABLE t (id int PRIMARY KEY) PARTITION BY RANGE (id);
@@ -43,16 +43,16 @@ describe('snapshot.mode', () => {
     expect(brief(await changes('t', expected.length))).toEqual(expected);
   });
 
-  test('initial gives a warning if row security hides rows from it', async () => {
-    const { start, changes, warnings } = await setUp(
+  test.each(['initial', 'initial_only'])('%s is refused if row security hides rows from it', async (mode) => {
+    const { sql, validate } = await setUp(
       server,
-      `${TABLE} INSERT INTO t VALUES (2); CREATE TABLE open (id int PRIMARY KEY); CREATE PUBLICATION dbz_publication FOR ALL TABLES;
-       CREATE USER tenant REPLICATION PASSWORD 'of-tenant'; GRANT SELECT ON t, open TO tenant;
-       ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON t USING (id = 1)`,
+      `${TABLE} CREATE PUBLICATION dbz_publication FOR ALL TABLES; CREATE USER ${mode} REPLICATION PASSWORD 'of-tenant';
+       GRANT SELECT ON t TO ${mode}; ALTER TABLE t ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON t USING (id = 1)`,
     );
-    await start({ 'database.user': 'tenant', 'database.password': 'of-tenant' });
-    expect(brief(await changes('t'))).toEqual(['r:1']);
-    expect(warnings).toMatchObject([{ event: 'postgresql.row-security', table: 'public.t' }]);
+    const config = { 'database.user': mode, 'database.password': 'of-tenant', 'snapshot.mode': mode };
+    expect((await validate(config)).problems).toEqual([expect.stringMatching(/Row security may hide rows of public.t.*BYPASSRLS/)]);
+    await sql(`ALTER ROLE ${mode} BYPASSRLS`);
+    expect((await validate(config)).problems).toEqual([]);
   });
 
   test('initial and the stream outlast idle_session_timeout', async () => {
@@ -96,43 +96,36 @@ describe('the publication', () => {
     );
     await sql(`GRANT CREATE ON DATABASE ${database} TO ann`);
     const ann = { 'database.user': 'ann', 'database.password': 'of-ann' };
-    await create(ann);
+    await create({ ...ann, 'publication.autocreate.mode': 'all_tables' });
     expect(await failure()).toContain('publication.autocreate.mode=filtered needs no superuser');
-    const filtered = { ...ann, 'publication.autocreate.mode': 'filtered', 'schema.exclude.list': 'OTHER' };
+    const filtered = { ...ann, 'schema.exclude.list': 'OTHER' };
     await create({ ...filtered, 'table.include.list': '.*\\.t{1,2}' });
     await changes('t', 1);
     expect(await sql(published)).toEqual([{ tablename: 't' }]);
     await start(filtered);
     await until(async () => expect(await sql(published)).toHaveLength(2));
     await sql('INSERT INTO u VALUES (5)');
-    expect(brief(await changes('u', 1))).toEqual(['c:5']);
+    expect(replay(await changes('u', 1))).toEqual([{ id: 5 }]);
   });
 
-  test.each([
-    [{ 'publication.autocreate.mode': 'disabled' }, 'does not exist. Create it'],
-    [{ 'publication.autocreate.mode': 'filtered', 'table.include.list': 't' }, 'matched as schema.table'],
-  ])('is not created with %o, and neither is the slot', async (config, reason) => {
+  test('is not created if that is disabled, and neither is the slot', async () => {
     const { create, failure, slot } = await setUp(server, TABLE);
-    await create(config);
-    expect(await failure()).toContain(reason);
+    await create({ 'publication.autocreate.mode': 'disabled' });
+    expect(await failure()).toContain('does not exist. Create it');
     expect(await slot()).toBeUndefined();
   });
 
-  test.each([
-    ['all_tables', { event: 'postgresql.table-without-key', tables: 'public.keyless' }],
-    ['no_tables', { event: 'postgresql.table-not-published', tables: 'public.t' }],
-  ])('with %s gives a warning', async (mode, warning) => {
+  test('with all_tables gives a warning for a table without a key', async () => {
     const { start, warnings } = await setUp(server, `${TABLE} CREATE TABLE keyless (id int)`);
-    await start({ 'publication.autocreate.mode': mode, 'table.include.list': 'public.t' });
-    expect(warnings).toMatchObject([warning]);
+    await start({ 'publication.autocreate.mode': 'all_tables', 'table.include.list': 'public.t' });
+    expect(warnings).toMatchObject([{ event: 'postgresql.table-without-key', tables: 'public.keyless' }]);
   });
 
   test.each([
     ['all_tables', '', 'public.keyless, public.nothing, public.other'],
-    ['filtered', '', 'public.keyless, public.nothing'],
+    ['filtered', '', undefined],
     ['all_tables', 'CREATE PUBLICATION dbz_publication FOR TABLE t, other', 'public.other'],
     ['disabled', "CREATE PUBLICATION dbz_publication FOR ALL TABLES WITH (publish = 'insert')", undefined],
-    ['no_tables', '', undefined],
   ])('is checked for tables without a key by validation, with %s %s', async (mode, publication, tables) => {
     const { connect, login } = await setUp(
       server,
@@ -140,7 +133,12 @@ describe('the publication', () => {
        CREATE TABLE nothing (id int PRIMARY KEY); ALTER TABLE nothing REPLICA IDENTITY NOTHING;
        CREATE UNLOGGED TABLE scratch (id int); CREATE TABLE other (id int); ${publication}`,
     );
-    const found = await connect.validate({ ...login, 'publication.autocreate.mode': mode, 'table.exclude.list': 'public.other' });
+    const found = await connect.validate({
+      ...login,
+      'publication.autocreate.mode': mode,
+      'table.include.list': 'public.t',
+      'skipped.operations': 'u,d,t',
+    });
     const warnings = tables === undefined ? [] : [{ message: expect.stringContaining(`identity in ${tables}. PostgreSQL refuses`) }];
     expect(found.problems).toEqual([]);
     expect(found.warnings.filter(({ key }) => key === 'publication.autocreate.mode')).toMatchObject(warnings);
@@ -168,15 +166,6 @@ describe('the publication', () => {
     await resume();
     await sql('INSERT INTO t VALUES (12)');
     expect(brief(await changes('t', 4))).toEqual(['r:1', 'r:11', 'c:2', 'c:12']);
-  });
-
-  test('gives a warning for a deferrable key, whose changes can end with the delete of a row that exists', async () => {
-    const table = 'CREATE TABLE t (id int PRIMARY KEY DEFERRABLE); ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1), (2)';
-    const { start, sql, changes, warnings } = await setUp(server, `${table}; CREATE TABLE other (id int PRIMARY KEY)`);
-    await start();
-    expect(warnings).toMatchObject([{ event: 'postgresql.key-deferrable', tables: 'public.t' }]);
-    await sql('UPDATE t SET id = id + 1');
-    expect(brief(await changes('t', 8)).slice(4)).toEqual(['c:2', 'd:2', 'tombstone', 'c:3']);
   });
 });
 
@@ -210,13 +199,13 @@ describe('records', () => {
       await sql(`ALTER DATABASE ${database} SET ${setting}`);
     await start();
     await sql(`INSERT INTO t VALUES (${row})`);
-    const after = { at: '2024-02-03T04:05:06.000000Z', i: 86_400_000_000, b: 'AP8=', f: 0.1 + 0.2 };
+    const after = { at: '2024-02-03T04:05:06.000000Z', i: 'P0Y0M1DT0H0M0S', b: 'AP8=', f: 0.1 + 0.2 };
     expect(await changes('t', 2)).toMatchObject([{ after }, { after }]);
   });
 
   test('a change is read as the table was at its time', async () => {
     const { sql, start, stop, resume, changes, records } = await setUp(server, `${TABLE} CREATE TYPE mood AS ENUM ('ok')`);
-    await start();
+    await start({ 'publication.autocreate.mode': 'all_tables' });
     await stop();
     await sql(`CREATE TABLE gone (id int PRIMARY KEY, m mood); INSERT INTO gone VALUES (7, 'ok'); INSERT INTO t VALUES (2, NULL)`);
     await sql(
@@ -241,7 +230,7 @@ describe('records', () => {
   });
 
   // https://github.com/airbytehq/airbyte/issues/30518
-  test('an unchanged TOAST value is the placeholder, and never null', async () => {
+  test('an unchanged TOAST value is the placeholder that is set, and never null', async () => {
     const { sql, start, changes } = await setUp(
       server,
       `${TABLE} ALTER TABLE t ALTER note SET STORAGE EXTERNAL; UPDATE t SET note = repeat('x', 9000)`,
@@ -260,12 +249,12 @@ describe('records', () => {
     expect(warnings).toMatchObject([{ event: 'postgresql.key-outside-replica-identity' }]);
   });
 
-  test('a value that does not fit is null with a warning, or fails the task until the mode is changed', async () => {
+  test('a value that does not fit is null with a warning if that is allowed, and else fails the task', async () => {
     const { sql, start, create, changes, failure, warnings } = await setUp(
       server,
       'CREATE TABLE t (id int PRIMARY KEY, a numeric, b numeric NOT NULL)',
     );
-    await start();
+    await start({ 'event.converting.failure.handling.mode': 'warn' });
     await sql(`INSERT INTO t VALUES (1, 'NaN', 1)`);
     expect((await changes('t', 1))[0]?.after?.['a']).toBeNull();
     expect(warnings).toMatchObject([{ event: 'postgresql.value-dropped' }]);

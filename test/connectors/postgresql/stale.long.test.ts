@@ -16,7 +16,8 @@ const partitioned = (name: string) => `CREATE TABLE ${name} (id int PRIMARY KEY,
   CREATE TABLE _${name}1 PARTITION OF ${name} FOR VALUES IN (1); CREATE TABLE _${name}2 PARTITION OF ${name} FOR VALUES IN (2);
   INSERT INTO ${name} VALUES (1, 1), (2, 2);`;
 const TABLE = withType('t');
-const LISTS = { 'table.exclude.list': 'public._.*', 'publish.via.partition.root': true };
+const ALL_TABLES = { 'publication.autocreate.mode': 'all_tables' };
+const LISTS = { ...ALL_TABLES, 'table.exclude.list': 'public._.*', 'publish.via.partition.root': true };
 const FILTERED = { 'publication.autocreate.mode': 'filtered' };
 const ROWS = `SELECT i AS id, i AS n FROM generate_series(3, 6) i`;
 
@@ -178,7 +179,7 @@ describe('with a filtered publication and the automatic resync', () => {
     const { start, sql, stale, until, expectEqual } = await setUpResyncs(server, TABLE);
     await start({ ...AUTOMATIC, ...FILTERED });
     await sql(`CREATE TABLE u AS ${ROWS}`);
-    await until(async () => expect((await stale())['public.u']).toMatch(/has failed.*needs a primary key/));
+    await until(async () => expect((await stale())['public.u']).toMatch(/has failed.*Add a primary key/));
     await sql('UPDATE u SET n = 0; ALTER TABLE u ADD PRIMARY KEY (id)');
     await expectEqual('u');
   });
@@ -208,14 +209,11 @@ test('a resync leaves out the rows that the row filter does', async () => {
 });
 
 test('a resync does not delete the rows that row security hides', async () => {
-  const { connect, database, start, sql, stale, until } = await setUpResyncs(
-    server,
-    `${TABLE} CREATE PUBLICATION dbz_publication FOR TABLE t`,
-  );
+  const { connect, database, start, sql, failure } = await setUpResyncs(server, `${TABLE} CREATE PUBLICATION dbz_publication FOR TABLE t`);
   await sql(`CREATE ROLE ${database} LOGIN REPLICATION PASSWORD '${server.password}'; GRANT SELECT ON t TO ${database}`);
   await start({ ...AUTOMATIC, 'database.user': database });
   await sql('ALTER TABLE t ENABLE ROW LEVEL SECURITY, DROP note');
-  await until(async () => expect((await stale())['public.t']).toContain('BYPASSRLS'));
+  expect(await failure()).toContain('BYPASSRLS');
   expect(await lastRows(connect, 'db.public.t')).toHaveLength(4);
 });
 

@@ -70,6 +70,17 @@ export async function* withRevision(context: Context, batches: AsyncIterable<Sou
 }
 
 /**
+ * Returns the revision whose corrections the connector had had when the task began. A new connector needs none.
+ * @throws ConnectorError if the stored revision has an unknown form
+ */
+export function storedRevision(context: Context): number {
+  if (context.offsets().length === 0) return REVISION;
+  const partition = partitionOf(context.config['topic.prefix']);
+  const offset = context.offset(partition);
+  return offset === undefined ? 0 : (parseRevision(offset) ?? refuseOffset(partition));
+}
+
+/**
  * Marks the tables of the corrections that the connector has not had yet. Returns the offsets to store together with those marks.
  * @throws ConnectorError if the stored revision has an unknown form
  */
@@ -78,10 +89,7 @@ export async function applyCorrections(
   corrections: readonly Correction[],
   markStale: (table: string, reason: string) => void,
 ): Promise<OffsetChange[]> {
-  if (context.offsets().length === 0) return [];
-  const partition = partitionOf(context.config['topic.prefix']);
-  const offset = context.offset(partition);
-  const stored = offset === undefined ? 0 : (parseRevision(offset) ?? refuseOffset(partition));
+  const stored = storedRevision(context);
   if (stored >= REVISION) return [];
   for (const correction of corrections.filter(({ revision }) => revision > stored))
     for (const table of await correction.affectedTables()) markStale(table, correction.reason);

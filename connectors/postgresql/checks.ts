@@ -1,0 +1,77 @@
+/** How PostgreSQL itself says what a column holds, so that `flotilla connect verify` does not depend on the codecs in `types/`. */
+import type { ComparedType, Schema, Value } from 'flotilla/connect';
+import type { ColumnCheck } from '../common/debezium/source-table.ts';
+import type { ColumnType } from './catalog.ts';
+import type { Config } from './config.ts';
+import { isText } from './types/index.ts';
+
+/** The types whose text means more than its characters. */
+const KINDS = new Map<string, Exclude<ComparedType['kind'], 'list' | 'map' | 'struct'>>(
+  Object.entries({
+    int2: 'number',
+    int4: 'number',
+    int8: 'number',
+    oid: 'number',
+    numeric: 'number',
+    float8: 'number',
+    float4: 'float',
+    bit: 'bits',
+    date: 'date',
+    time: 'time',
+    timetz: 'time',
+    timestamp: 'timestamp',
+    timestamptz: 'instant',
+  } as const),
+);
+const INTERVAL_PARTS = ['year', 'month', 'day', 'hour', 'minute', 'second'];
+
+/**
+ * Returns the check of a value whose record has `schema`. There is none for a shape, a sparse vector, or bytes that records have as text.
+ * @param value The SQL expression for the value.
+ */
+export function checkOf(value: string, type: ColumnType, schema: Schema, config: Config): ColumnCheck | undefined {
+  if (isText(type, config)) return { selection: value, type: { kind: 'text' } };
+  if (type.element !== undefined && schema.items !== undefined) return checkOfArray(value, type.element, schema.items, config);
+  if (type.name === 'bytea') {
+    const parse = (text: string) => Buffer.from(text, 'base64');
+    return schema.type === 'bytes' ? { selection: `encode(${value}, 'base64')`, type: { kind: 'bytes' }, parse } : undefined;
+  }
+  switch (type.name) {
+    case 'bool':
+      return { selection: `${value}::boolean::int`, type: { kind: 'number' } };
+    case 'money':
+      return { selection: `${value}::numeric`, type: { kind: 'number' } };
+    case 'hstore':
+      return { selection: `to_json(${value})`, type: { kind: 'json' } };
+    case 'interval':
+      return { selection: isoIntervalOf(value), type: { kind: 'interval' } };
+    case 'vector':
+    case 'halfvec':
+      return { selection: value, type: { kind: 'list', items: { kind: 'float' } }, parse: JSON.parse };
+    default: {
+      const kind = KINDS.get(type.name);
+      const isEncoded = config['include.unknown.datatypes'] && config['binary.handling.mode'] !== 'bytes';
+      if (kind === undefined && (schema.type === 'struct' || isEncoded)) return undefined;
+      return { selection: value, type: { kind: kind ?? 'text' } };
+    }
+  }
+}
+
+/** The server takes the array apart, and gives a list of its elements' texts. An array that is no plain list stays one text. */
+function checkOfArray(array: string, element: ColumnType, schema: Schema, config: Config): ColumnCheck | undefined {
+  const check = element.element === undefined ? checkOf('item', element, schema, config) : undefined;
+  if (check === undefined) return undefined;
+  const texts = `SELECT CASE WHEN num_nulls(item) = 0 THEN format('%s', ${check.selection}) END FROM (SELECT unnest(${array}) AS item) items`;
+  const selection = `CASE WHEN array_ndims(${array}) > 1 OR array_lower(${array}, 1) <> 1 THEN to_json(${array}::text)
+    WHEN ${array} IS NOT NULL THEN to_json(ARRAY(${texts})) END`;
+  const parse = (json: string): NonNullable<Value> => {
+    const items = JSON.parse(json) as string | (string | null)[];
+    return typeof items === 'string' ? items : items.map((text) => (text === null ? null : (check.parse?.(text) ?? text)));
+  };
+  return { selection, type: { kind: 'list', items: check.type }, parse };
+}
+
+function isoIntervalOf(interval: string): string {
+  const parts = INTERVAL_PARTS.map((part) => `extract(${part} FROM ${interval})::numeric`);
+  return `CASE WHEN isfinite(${interval}) THEN format('P%sY%sM%sDT%sH%sM%sS', ${parts}) ELSE ${interval}::text END`;
+}

@@ -1,0 +1,39 @@
+/**
+ * PostgreSQL refuses UPDATE and DELETE on a published table without a replica identity. So a connector that manages its publication gives
+ * such a table REPLICA IDENTITY FULL, and the application's statements keep working.
+ */
+import { dotted } from '../../common/debezium/filters.ts';
+import type { Database, ListedTable } from '../catalog.ts';
+import { type Connection, qualified } from '../connection.ts';
+import { obstacleOf, type Publication, routeOf } from './publication.ts';
+
+/** ALTER TABLE blocks the application's statements while it waits for its lock, so it gives up soon. */
+const LOCK_TIMEOUT = '200ms';
+
+/** Whether the connector must and may give a table REPLICA IDENTITY FULL. It leaves a user's REPLICA IDENTITY NOTHING alone. */
+export function needsFullIdentity({ config, filters, server }: Database, publication: Publication, table: ListedTable): boolean {
+  if (table.hasFullIdentity || table.identityColumns.length > 0 || !table.mayGetIdentity) return false;
+  if (config['publication.autocreate.mode'] !== 'filtered' || !(publication.operations.u || publication.operations.d)) return false;
+  const isWanted = filters.signals(table) || [table, ...table.ancestors].some(filters.table);
+  if (!isWanted || routeOf(publication, table) === undefined) return false;
+  return obstacleOf(publication, { ...table, hasFullIdentity: true }, server) === undefined;
+}
+
+/** Returns why PostgreSQL refuses UPDATE or DELETE on a table, if it does so even after {@link setFullIdentities}. */
+export function lastingObstacleOf(database: Database, publication: Publication, table: ListedTable) {
+  return needsFullIdentity(database, publication, table) ? undefined : obstacleOf(publication, table, database.server);
+}
+
+/**
+ * Gives REPLICA IDENTITY FULL to those of `tables` that need it under a publication, which may be a planned one.
+ * @throws OutageError if a table is in use for too long
+ */
+export async function setFullIdentities(database: Database, publication: Publication, tables: readonly ListedTable[]): Promise<void> {
+  for (const table of tables) if (needsFullIdentity(database, publication, table)) await setFullIdentity(database.sql, table);
+}
+
+async function setFullIdentity(sql: Connection, table: ListedTable): Promise<void> {
+  // Statements that are sent together share one transaction, which ends also if one fails.
+  const statements = `SELECT set_config('lock_timeout', '${LOCK_TIMEOUT}', true); ALTER TABLE ONLY ${qualified(table)} REPLICA IDENTITY FULL`;
+  await sql.query(`give ${dotted(table)} a replica identity`, statements);
+}
