@@ -2,7 +2,8 @@
 import { constants } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { ConnectorError, type Context, defineSink, fileError, javaText } from 'flotilla/connect';
+import { ConnectorError, type Context, defineSink, fileError } from 'flotilla/connect';
+import { valueText } from '../common/value-text.ts';
 import { fileSetting, type OpenFile, openFile, readAt, statFile, validateFile } from './regular-file.ts';
 
 /** How long to wait before an unterminated last line counts as abandoned. Another task may still be writing that line. */
@@ -24,7 +25,7 @@ export const fileSink = defineSink({
     const lines: string[] = [];
     for (const record of records) {
       try {
-        lines.push(typeof record.value === 'string' ? record.value : javaText(record.valueSchema, record.value));
+        lines.push(valueText(record.valueSchema, record.value));
       } catch (error) {
         reject(record, error as Error);
       }

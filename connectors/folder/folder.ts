@@ -6,6 +6,7 @@ import { extname, join } from 'node:path';
 import { ConnectorError, type Context, compilePattern, fileError, OutageError } from 'flotilla/connect';
 import { hasKnownEnding } from './records.ts';
 import type { Config } from './settings.ts';
+import { endsInMidLine, filesBeingWritten } from './uploads.ts';
 
 /** One version of a file in the input folder. */
 export interface InputFile {
@@ -15,6 +16,20 @@ export interface InputFile {
   /** The time of the file's last status change. It distinguishes two files with the same size and modification time, as after `cp -p`. */
   readonly ctimeMs: number;
 }
+
+/** A file with what is known of its present version. */
+interface SeenFile extends InputFile {
+  /** When the file will have been unchanged for long enough. */
+  readonly readyAtMs: number;
+  /** True once it is old enough and no process was writing it. */
+  isComplete: boolean;
+}
+
+const MINIMUM_AGE_MS = 1_000;
+const MID_LINE_AGE_MS = 60_000;
+/** How many of the moved files are watched for growth, and how often. */
+const WATCHED_FILES = 1_000;
+const WATCH_INTERVAL_MS = 5_000;
 
 /** Matches the names that editors and uploads use until a file is complete. */
 const UNFINISHED = /^[.~]|(?:~|\.(?:tmp|temp|part|partial|filepart|crdownload|swp))$/i;
@@ -26,13 +41,18 @@ const UNFINISHED = /^[.~]|(?:~|\.(?:tmp|temp|part|partial|filepart|crdownload|sw
 export class Folder {
   /** The files that the last {@link ready} ignored because of an unknown file extension. Empty if `input.file.pattern` is set. */
   unknown: readonly string[] = [];
+  /** The files that the last {@link ready} held back because a process has them open for writing. */
+  beingWritten: readonly string[] = [];
   readonly #context: Context<Config>;
   readonly #matches: (name: string) => boolean;
   /**
    * When each file was first seen in its current version. Its modification time is not used, because that may be copied or from another
    * machine's clock.
    */
-  #seen = new Map<string, InputFile & { readonly sinceMs: number }>();
+  #seen = new Map<string, SeenFile>();
+  /** The newest files that were moved to `finished.path`, by their paths there, as they were when they were read. */
+  readonly #finished = new Map<string, Pick<Stats, 'ino' | 'size'>>();
+  #watchedAtMs = 0;
 
   constructor(context: Context<Config>) {
     const pattern = context.config['input.file.pattern'];
@@ -57,11 +77,11 @@ export class Folder {
       if ((await this.#pathOf(key)) === input) throw new ConnectorError('This must be another folder than input.path.', { key });
   }
 
-  /** Returns the files that have stayed unchanged for long enough, in the order of their names. Links and folders are left out. */
+  /** Returns the files that have stayed unchanged for long enough and are not being written, in the order of their names. Links and folders are left out. */
   async ready(): Promise<InputFile[]> {
     const { clock, config } = this.#context;
     const input = await this.#pathOf('input.path');
-    const seen = new Map<string, InputFile & { readonly sinceMs: number }>();
+    const seen = new Map<string, SeenFile>();
     const names = (await listFiles(input)).filter((name) => !UNFINISHED.test(name));
     this.unknown = config['input.file.pattern'] ? [] : names.filter((name) => !hasKnownEnding(name));
     for (const name of names.filter((each) => this.#matches(each))) {
@@ -69,10 +89,38 @@ export class Folder {
       const stamp = stats && stampOf(stats);
       if (stats === undefined || stamp === undefined) continue;
       const known = this.#seen.get(name);
-      seen.set(name, known && isSame(known, stats) ? known : { name, stamp, ctimeMs: stats.ctimeMs, sinceMs: clock.monotonicMs() });
+      if (known && isSame(known, stats)) seen.set(name, known);
+      else {
+        const ageMs =
+          config['file.minimum.age.ms'] ?? ((await endsInMidLine(join(input, name), stats.size)) ? MID_LINE_AGE_MS : MINIMUM_AGE_MS);
+        seen.set(name, { name, stamp, ctimeMs: stats.ctimeMs, readyAtMs: clock.monotonicMs() + ageMs, isComplete: false });
+      }
     }
     this.#seen = seen;
-    return [...seen.values()].filter(({ sinceMs }) => clock.monotonicMs() - sinceMs >= config['file.minimum.age.ms']);
+    const due = [...seen.values()].filter(({ readyAtMs, isComplete }) => !isComplete && readyAtMs <= clock.monotonicMs());
+    const written = due.length === 0 ? undefined : await filesBeingWritten(input);
+    for (const file of due) file.isComplete = !written?.has(join(input, file.name));
+    this.beingWritten = due.filter(({ isComplete }) => !isComplete).map(({ name }) => name);
+    return [...seen.values()].filter(({ isComplete }) => isComplete);
+  }
+
+  /**
+   * Checks that no file has grown since it was moved. A writer on another machine cannot be seen, and goes on writing to the moved file.
+   * @throws ConnectorError
+   */
+  async checkFinished(): Promise<void> {
+    const nowMs = this.#context.clock.monotonicMs();
+    if (nowMs < this.#watchedAtMs + WATCH_INTERVAL_MS) return;
+    this.#watchedAtMs = nowMs;
+    for (const [path, { ino, size }] of this.#finished) {
+      const now = await lstat(path).catch(ignoreMissing);
+      if (now?.ino !== ino) this.#finished.delete(path);
+      else if (now.size > size)
+        throw new ConnectorError(
+          `${path} has grown since its first ${size} bytes were imported, so its upload had only paused. Drop its remaining records as a ` +
+            'new file, and restart the task. Upload files under a name that ends in .part, and rename them when they are complete.',
+        );
+    }
   }
 
   /** Whether the last {@link ready} saw this file, ready or not. */
@@ -107,10 +155,16 @@ export class Folder {
   async remove(arrival: InputFile, to: 'finished.path' | 'error.path' | undefined): Promise<boolean> {
     const { name } = arrival;
     const path = join(await this.#pathOf('input.path'), name);
-    if (!isSame(arrival, await lstat(path).catch(ignoreMissing))) return false;
-    if (to === undefined) await unlink(path).catch(ignoreMissing);
-    else
-      await move(path, await this.#pathOf(to), name).catch((error) => Promise.reject(fileError(this.#context.config[to] || path, error)));
+    const stats = await lstat(path).catch(ignoreMissing);
+    if (stats === undefined || !isSame(arrival, stats)) return false;
+    if (to === undefined) {
+      await unlink(path).catch(ignoreMissing);
+      return true;
+    }
+    const fail = (error: unknown) => Promise.reject(fileError(this.#context.config[to] || path, error));
+    const target = await move(path, await this.#pathOf(to), name).catch(fail);
+    if (to === 'finished.path') this.#finished.set(target, stats);
+    if (this.#finished.size > WATCHED_FILES) this.#finished.delete(this.#finished.keys().next().value as string);
     return true;
   }
 
@@ -141,7 +195,8 @@ async function listFiles(folder: string): Promise<string[]> {
   return entries.flatMap((entry) => (entry.isFile() && !entry.name.startsWith('.') ? entry.name : [])).sort();
 }
 
-async function move(path: string, folder: string, name: string): Promise<void> {
+/** Returns the file's new path. */
+async function move(path: string, folder: string, name: string): Promise<string> {
   await mkdir(folder, { recursive: true });
   const ending = extname(name);
   let target = join(folder, name);
@@ -156,6 +211,7 @@ async function move(path: string, folder: string, name: string): Promise<void> {
     await copy.sync().finally(() => copy.close());
     return unlink(path);
   });
+  return target;
 }
 
 function ignoreMissing(error: NodeJS.ErrnoException): undefined {

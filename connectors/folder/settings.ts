@@ -50,9 +50,9 @@ export const SETTINGS = {
   'error.path': { type: 'string', default: '', doc: 'Where a bad file is moved. Default: `error` in `input.path`.' },
   'file.minimum.age.ms': {
     type: 'long',
-    default: 1_000,
+    default: null,
     min: 0,
-    doc: 'How long a file must stay unchanged before it is read, in milliseconds.',
+    doc: 'How long a file must stay unchanged before it is read, in milliseconds. Default: a second, or a minute if it ends in mid-line.',
   },
   'max.record.bytes': {
     type: 'int',

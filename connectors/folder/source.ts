@@ -68,6 +68,7 @@ export const folderSource = defineSource({
       for (; ; await sleep(config['empty.poll.wait.ms'])) {
         const ready = await task.folder.ready();
         for (let at = 0; at < ready.length; at += FILES_AT_ONCE) yield* task.take(ready.slice(at, at + FILES_AT_ONCE));
+        await task.folder.checkFinished();
         await task.warnOfUnreadFiles();
       }
     } catch (error) {
@@ -123,7 +124,8 @@ class FolderTask {
    */
   async warnOfUnreadFiles(): Promise<void> {
     const { config, warn } = this.#context;
-    const { unknown } = this.folder;
+    const { unknown, beingWritten } = this.folder;
+    warn('open', beingWritten.length === 0 ? undefined : `Files are read once their writers close them: ${formatNames(beingWritten)}.`);
     const advice = 'Save them as CSV, JSON or XML, or set input.file.pattern.';
     warn('unknown', unknown.length === 0 ? undefined : `Files with an unknown ending are not read: ${formatNames(unknown)}. ${advice}`);
     const gone = [...this.#unfinished].filter((name) => !this.folder.has(name));

@@ -4,7 +4,6 @@ import { STATUS_CODES } from 'node:http';
 import {
   type ConfigOf,
   ignored,
-  javaText,
   plainJson,
   type Report,
   type ReportTopic,
@@ -14,6 +13,7 @@ import {
   type SinkRecord,
   type Value,
 } from 'flotilla/connect';
+import { valueText } from '../common/value-text.ts';
 import { RefusalError } from './api.ts';
 
 const group = 'Reports';
@@ -109,8 +109,10 @@ function writeReports(
   const { config } = context;
   const write = (part: 'key' | 'value', schema: Schema | undefined, data: Value) => {
     const format = `reporter.${kind}.topic.${part}.format` as const;
-    if (config[format] === 'string') return javaText(schema, data);
-    return config[`${format}.schemas.enable`] ? JSON.stringify({ schema: TEXT, payload: javaText(schema, data) }) : plainJson(schema, data);
+    if (config[format] === 'string') return valueText(schema, data);
+    return config[`${format}.schemas.enable`]
+      ? JSON.stringify({ schema: TEXT, payload: valueText(schema, data) })
+      : plainJson(schema, data);
   };
   const value = write('value', undefined, text);
   const reports = records.map((record) => ({

@@ -7,7 +7,6 @@ import {
   defineSink,
   IGNORED_TOMBSTONE,
   JsonNumber,
-  javaText,
   type Problem,
   plainJson,
   type Schema,
@@ -17,6 +16,7 @@ import {
   type Struct,
   type Value,
 } from 'flotilla/connect';
+import { valueText } from '../common/value-text.ts';
 import { ApiClient, RefusalError } from './api.ts';
 import { REPORTER, reportError, reportResult, reportTopics } from './reporter.ts';
 import { hasStatus, headerProblems, loginProblems, parseHeaders, SHARED, statusesProblem } from './settings.ts';
@@ -39,7 +39,7 @@ const SETTINGS = {
     values: ['string', 'json'],
     default: 'string',
     importance: 'medium',
-    doc: "`string` sends a string or bytes as they are, and other values as Java's text. `json` sends JSON.",
+    doc: '`string` sends a string or bytes as they are, and other values as JSON. `json` sends JSON, also for a string.',
   },
   'batch.max.size': { type: 'int', default: 1, min: 1, group: BATCHES, importance: 'medium', doc: 'The most records in a request.' },
   'batch.json.as.array': { type: 'boolean', default: true, group: BATCHES, doc: 'With `json`, sends the records as an array, even one.' },
@@ -193,7 +193,7 @@ function blamesRecord(config: Config, method: string, status: number): boolean {
 
 function serializeValue(config: Config, { valueSchema, value }: SinkRecord): Uint8Array {
   if (config['request.body.format'] === 'json') return Buffer.from(plainJson(valueSchema, value));
-  return value instanceof Uint8Array ? value : Buffer.from(javaText(valueSchema, value));
+  return value instanceof Uint8Array ? value : Buffer.from(valueText(valueSchema, value));
 }
 
 function buildBody(config: Config, parts: readonly Uint8Array[]): Uint8Array {

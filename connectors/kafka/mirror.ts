@@ -244,22 +244,26 @@ export class MirrorTask {
       return ensured === undefined || ensured.id !== id || ensured.partitions < partitions.length || ensured.atMs <= dueMs;
     });
     if (destination === undefined || due.length === 0) return;
-    const all = config['sync.topic.configs.enabled'] ? await this.#fetchConfigs(due.map(({ name }) => name)) : undefined;
+    const names = config['sync.topic.configs.enabled'] ? due.map(({ name }) => name) : [];
+    const all = await this.#fetchConfigs(names, 'own');
+    const inherited = await this.#fetchConfigs(names, 'inherited');
     const isCopied = createNameFilter(['.*'], config['config.properties.exclude']);
     const replicas = config['replication.factor'] > 0 ? config['replication.factor'] : undefined;
     for (const { name, id, partitions } of due) {
-      const configs = Object.fromEntries(Object.entries(all?.get(name) ?? {}).filter(([key]) => isCopied(key)));
+      const configs = Object.fromEntries(Object.entries(all.get(name) ?? {}).filter(([key]) => isCopied(key)));
+      const longer = Object.entries(inherited.get(name) ?? {}).filter(([key, value]) => isCopied(key) && keepsMore(key, value));
+      const defaults = Object.fromEntries(longer);
       const topic = this.#targetName(name) ?? name;
-      const refused = await destination.ensureTopic({ name: topic, partitions: partitions.length, replicas, configs });
+      const refused = await destination.ensureTopic({ name: topic, partitions: partitions.length, replicas, configs, defaults });
       if (!this.#ensured.has(name))
         for (const [key, reason] of Object.entries(refused)) log.warn('kafka.setting-refused', { topic, key, reason });
       this.#ensured.set(name, { partitions: partitions.length, id, atMs: clock.monotonicMs() });
     }
   }
 
-  /** Returns the settings that each topic overrides. @throws ConnectorError if the user may not see them */
-  async #fetchConfigs(topics: readonly string[]): Promise<Map<string, RawConfig>> {
-    const results = await this.#cluster.topicConfigs(topics);
+  /** Returns each topic's own settings, or those that it has from its brokers. @throws ConnectorError if the user may not see them */
+  async #fetchConfigs(topics: readonly string[], which: 'own' | 'inherited'): Promise<Map<string, RawConfig>> {
+    const results = topics.length === 0 ? [] : await this.#cluster.topicConfigs(topics, which);
     const configs = new Map<string, RawConfig>();
     for (const [at, topic] of topics.entries()) {
       const result = results[at] ?? {};
@@ -301,4 +305,12 @@ function isReady(copy: PartitionCopy): boolean {
 
 function needsOffset({ offset, isOutOfRange }: PartitionCopy): boolean {
   return offset === undefined || isOutOfRange;
+}
+
+const DEFAULT_RETENTION_MS = 7 * 86_400_000;
+
+/** Whether a default of the other cluster's brokers keeps records that a topic here would otherwise delete. */
+function keepsMore(key: string, value: string): boolean {
+  if (key === 'cleanup.policy') return !value.includes('delete');
+  return key === 'retention.ms' && (Number(value) < 0 || Number(value) > DEFAULT_RETENTION_MS);
 }

@@ -29,7 +29,7 @@ export const SETTINGS = {
   'invalid.replay.id.behaviour': {
     type: 'enum',
     values: ['all', 'latest', 'fail'],
-    default: 'all',
+    default: 'fail',
     doc: 'Where to continue if the last event that was read has expired, or else to fail. Events are lost in each case, and the status says so.',
   },
   'salesforce.cdc.long.text': {

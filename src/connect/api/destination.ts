@@ -10,6 +10,8 @@ export interface DestinationTopicSpec {
   readonly replicas?: number | undefined;
   /** The topic's settings. Default: none. */
   readonly configs?: RawConfig | undefined;
+  /** Settings that the topic gets only if it has no value of its own for them. Default: none. */
+  readonly defaults?: RawConfig;
 }
 
 /** @deprecated Use {@link DestinationTopicSpec}. */

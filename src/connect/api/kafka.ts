@@ -73,8 +73,8 @@ export interface KafkaGroupOffsets {
 export interface KafkaClient {
   /** Returns the topics that the user may see, without the internal ones. */
   metadata(): Promise<{ readonly clusterId: string; readonly topics: readonly KafkaTopic[] }>;
-  /** Returns the settings that each topic overrides. */
-  topicConfigs(topics: readonly string[]): Promise<(Readonly<Record<string, string>> | KafkaItemError)[]>;
+  /** Returns the settings that each topic overrides, or those that it has from its brokers. Default: `own`. */
+  topicConfigs(topics: readonly string[], which?: 'own' | 'inherited'): Promise<(Readonly<Record<string, string>> | KafkaItemError)[]>;
   /**
    * Fetches committed records from their leader, and waits up to 500 ms for them. The result is undefined for a partition that the broker
    * leaves out, as it does when it throttles. Keep at most one fetch in flight at each broker.

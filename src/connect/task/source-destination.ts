@@ -13,7 +13,7 @@ export function createDestination(attempt: Attempt, destinations: Destinations):
   const { client, rights, signal } = attempt;
   return {
     clusterId: client.clusterId,
-    async ensureTopic({ name, partitions, replicas, configs = {} }) {
+    async ensureTopic({ name, partitions, replicas, configs = {}, defaults }) {
       await destinations.prepare(name, { partitions, ...(replicas !== undefined && { replicas }) });
       const found = await client.admin.describeTopic(name, { signal });
       if (found.partitions.length < partitions) {
@@ -22,7 +22,8 @@ export function createDestination(attempt: Attempt, destinations: Destinations):
         // the connector keeps each record's partition.
         await client.admin.createPartitions(name, partitions, { signal, force: true }).catch(unless('INVALID_PARTITIONS'));
       }
-      const changes = Object.entries(configs).filter(([key, value]) => found.configs[key] !== value);
+      const wanted = { ...defaults, ...found.configs, ...configs };
+      const changes = Object.entries(wanted).filter(([key, value]) => found.configs[key] !== value);
       if (changes.length === 0) return {};
       destinations.forget(name);
       return configure(attempt, name, changes);

@@ -56,11 +56,11 @@ export function openKafkaClient(resolveHost: System['address'], options: KafkaOp
         topics: Array.from(topics.values(), ({ name, topicId, partitions }) => ({ name, id: toUuid(topicId), partitions })),
       };
     },
-    async topicConfigs(topics) {
+    async topicConfigs(topics, which = 'own') {
       const results = await readTopicConfigs(cluster, topics, signal).catch(fail);
       return results.map((settings) => {
         if (settings instanceof FlotillaError) return toItemError(settings);
-        return Object.fromEntries(settings.filter(({ isOwn }) => isOwn).map(({ key, value }) => [key, value]));
+        return Object.fromEntries(settings.filter(({ isOwn }) => isOwn === (which === 'own')).map(({ key, value }) => [key, value]));
       });
     },
     fetch: (broker, positions) => fetchCommitted(cluster, broker, positions, signal).catch(fail),

@@ -1,4 +1,15 @@
-import { appendFileSync, existsSync, mkdirSync, readdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  renameSync,
+  symlinkSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import type { SourceBatch, SourceDefinition } from 'flotilla/connect';
 import { checkSource, type GivenConfig } from 'flotilla/connect/testing';
@@ -200,4 +211,40 @@ it('validation names a missing folder, one outside the roots, and a schema that 
   expect(await problems({ ...QUICK, 'finished.path': '..' })).toMatch(/^finished.path: .*flotilla.connect.file.roots/);
   expect(await problems({ ...QUICK, 'finished.path': 'in/.' })).toMatch(/^finished.path: This must be another folder/);
   expect(await problems({ ...QUICK, 'input.format': 'csv', 'value.schema': '{"type":"STRUCT"}' })).toMatch(/^csv.first.row.as.header: /);
+});
+
+describe('an upload that pauses', () => {
+  const DEFAULTS = { 'file.minimum.age.ms': '', 'empty.poll.wait.ms': 500 };
+  const ROWS = ['{"id":"1","amount":"300"}', '{"id":"2","amount":"1250"}'];
+
+  it('in mid-line is not read until it goes on', async () => {
+    const { input, drop, create, has } = await start();
+    drop('a.csv', 'id,amount\n1,300\n2,12');
+    drop('b.csv', 'id\n0\n');
+    await create(DEFAULTS);
+    await has(['{"id":"0"}']);
+    appendFileSync(join(input, 'a.csv'), '50\n');
+    await has(['{"id":"0"}', ...ROWS]);
+  });
+
+  it.runIf(process.platform === 'linux')('after a line is not read while it is open', async () => {
+    const { input, drop, create, has } = await start();
+    const upload = openSync(join(input, 'a.csv'), 'w');
+    writeSync(upload, 'id,amount\n1,300\n');
+    drop('b.csv', 'id\n0\n');
+    await create(DEFAULTS);
+    await has(['{"id":"0"}']);
+    writeSync(upload, '2,1250\n');
+    closeSync(upload);
+    await has(['{"id":"0"}', ...ROWS]);
+  });
+
+  it('unseen fails the task when the moved file grows', async () => {
+    const { input, drop, create, connect, until, namesIn } = await start();
+    drop('a.csv', 'id,amount\n1,300\n');
+    await create(DEFAULTS);
+    await until(async () => expect(namesIn('finished')).toEqual(['a.csv']));
+    appendFileSync(join(input, 'finished', 'a.csv'), '2,1250\n');
+    expect(await connect.failure('c')).toContain('has grown since its first 16 bytes');
+  });
 });

@@ -79,7 +79,7 @@ describe('the event source', () => {
   it.each(['all', 'fail'])('does not stay silent if its place has expired, with the behaviour %s', async (behaviour) => {
     const { create, change, has, mock, connect, setState, until, warns } = await startEvents();
     change('first');
-    await create({ 'salesforce.initial.start': 'all', 'invalid.replay.id.behaviour': behaviour });
+    await create({ 'salesforce.initial.start': 'all', ...(behaviour === 'all' && { 'invalid.replay.id.behaviour': behaviour }) });
     await has(['first']);
     await setState('STOPPED');
     await until(() => mock.events.subscribers === 0);
