@@ -1,10 +1,12 @@
 /** Finds the definition for each table map, and checks that the binlog's columns are the ones that it describes. */
+
 import { ConnectorError } from 'flotilla/connect';
 import { type CellReader, createCellReader } from './binlog/cells.ts';
 import type { BinlogPosition } from './binlog/dump.ts';
 import { type Event, formatPosition, HEADER_BYTES } from './binlog/event.ts';
 import { parseStoredColumns, parseTableName, type StoredColumn, tableIdOf } from './binlog/table-map.ts';
 import type { Catalog } from './catalog.ts';
+import { fetchCollations } from './collations.ts';
 import { binlogColumns, type Column, type Table, type TableName } from './ddl/index.ts';
 import { dottedName } from './filters.ts';
 import { fetchDefinitionAt } from './lookahead.ts';
@@ -89,8 +91,12 @@ export class Relations {
     if (this.#byId.size > MAX_MAPPED) this.forget();
   }
 
-  captured(definition: Table): CapturedTable {
-    const table = this.#tables.get(definition) ?? new CapturedTable(definition, this.#session);
+  async captured(definition: Table): Promise<CapturedTable> {
+    const known = this.#tables.get(definition);
+    if (known !== undefined) return known;
+    const hasTexts = definition.columns.some(({ charset }) => charset !== undefined);
+    const collations = hasTexts ? await this.#session.withConnection((sql) => fetchCollations(sql, definition)) : undefined;
+    const table = new CapturedTable(definition, this.#session, collations);
     this.#tables.set(definition, table);
     return table;
   }
@@ -140,7 +146,7 @@ export class Relations {
         return `The binlog's column ${at + 1} is not like ${column.name} of its definition.`;
       readers.push(reader);
     }
-    return { table: this.captured(definition), readers };
+    return { table: await this.captured(definition), readers };
   }
 
   async #isLike(column: Column, { isNullable, name = column.name, isUnsigned, collation }: StoredColumn): Promise<boolean> {

@@ -101,8 +101,8 @@ export class Statements {
     const definition = this.#catalog.definitions.table(name) ?? (await this.#relations.lookUp(name, this.#progress.place));
     if (typeof definition === 'string')
       return reportGap(this.#session, this.#snapshots.stale, GAPS.columns, { event, tables: [name], detail: definition });
-    const table = this.#relations.captured(definition);
-    events.addTruncate(records, table, events.source(definition.database, definition.name, origin));
+    const table = await this.#relations.captured(definition);
+    events.addTruncate(records, table, table.name, events.source(definition.database, definition.name, origin));
   }
 
   #checkRename({ name, from }: StatementChange & { kind: 'rename' }): void {

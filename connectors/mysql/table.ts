@@ -7,7 +7,9 @@ import { adjustedName, ConnectorError, type Schema, type Struct, type Value } fr
 import { UnfitValueError } from '../common/debezium/codec.ts';
 import { tableSchemas } from '../common/debezium/envelope.ts';
 import { overrideOf } from '../common/debezium/keys.ts';
+import { withNativeText } from '../common/debezium/native-texts.ts';
 import type { RowTable } from '../common/debezium/records.ts';
+import { type Collations, nativeTextOf } from './collations.ts';
 import { qualified, type RawRow } from './connection.ts';
 import { type Column, debeziumType, type Table } from './ddl/index.ts';
 import { dottedName, inSchema, recordKeyOf } from './filters.ts';
@@ -55,7 +57,7 @@ export class CapturedTable implements RowTable<CellRow> {
   readonly #textReaders: readonly (((bytes: Buffer) => Cell) | undefined)[];
   readonly #warned = new Set<string>();
 
-  constructor(definition: Table, options: CapturedTableOptions) {
+  constructor(definition: Table, options: CapturedTableOptions, collations: Collations = new Map()) {
     const { config, filters, events } = options;
     const { columns } = definition;
     const name = inSchema(definition);
@@ -74,7 +76,11 @@ export class CapturedTable implements RowTable<CellRow> {
     this.#emptyRow = emptyOf(this.#row);
     this.#textReaders = columns.map((column) => (isUsed(column) ? createTextReader(column) : undefined));
     this.topic = options.topics.topicOf(name);
-    const schemas = tableSchemas(config, this.topic, events.sourceSchema, key.length === 0 ? undefined : this.#key, this.#row);
+    const fields = this.#row.map((each) => ({
+      name: each.name,
+      schema: withNativeText(each.schema, nativeTextOf(each.column, collations)),
+    }));
+    const schemas = tableSchemas(config, this.topic, events.sourceSchema, key.length === 0 ? undefined : this.#key, fields);
     this.keySchema = schemas.keySchema;
     this.valueSchema = schemas.valueSchema;
   }

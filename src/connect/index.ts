@@ -23,6 +23,7 @@ export {
 export { mskToken } from '../platform/msk-token.ts';
 export { isLoopback } from '../security/address.ts';
 export { Decimal } from '../values/decimal.ts';
+export { type NativeText, nativeParameters } from '../values/native-text.ts';
 export * from './api/aws.ts';
 export * from './api/connector.ts';
 export type * from './api/destination.ts';

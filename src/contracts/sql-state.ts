@@ -89,3 +89,16 @@ export function topicsOfPlan({ root, sink, deadLetterTopic }: StoredPlan): { rea
 
 /** The header with which a materialized view marks each record of its topic. See `sql/catalog/view-records.ts`. */
 export const VIEW_HEADER = 'flotilla.view';
+
+/**
+ * The header of a view's record in JSON that has the types of its columns, as an object of {@link ColumnType}. It is there only if JSON
+ * does not show them, as it does not for a date or for bytes.
+ */
+export const COLUMNS_HEADER = 'flotilla.columns';
+
+/**
+ * A scalar type, an array's type with the type of its items, or a struct's type. The scalars are `boolean`, `int32`, `int64`, `double`,
+ * `string`, `bytes`, `date`, `time`, `timestamp`, `local-timestamp`, `iso-timestamp`, `iso-local-timestamp`, `uuid`, `json`, `numeric` and
+ * `decimal(PRECISION,SCALE)`.
+ */
+export type ColumnType = string | readonly [ColumnType] | { readonly [field: string]: ColumnType };

@@ -1,5 +1,6 @@
 /** SQL's types and values. A type is plain JSON, so that a stored plan can hold it. */
 import type { Decimal } from '../values/decimal.ts';
+import type { NativeText } from '../values/native-text.ts';
 
 /** The names of the basic SQL types that have no parameters. */
 export type SimpleKind = 'BOOLEAN' | 'INTEGER' | 'BIGINT' | 'DOUBLE' | 'STRING' | 'BYTES' | 'DATE' | 'TIME' | 'TIMESTAMP';
@@ -18,6 +19,8 @@ export interface ScalarType {
    * compares, sorts and casts as the type named here.
    */
   readonly holds?: 'DATE' | 'TIMESTAMP';
+  /** Set on a STRING that compares by the rules of the database that it was captured from. See `collations/README.md`. */
+  readonly native?: NativeText | undefined;
   /**
    * True for "guessed JSON": the JSON type given to a field whose real type could not be inferred from sample records. When such a value is
    * converted to text, a JSON string loses its quotes.

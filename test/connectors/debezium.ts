@@ -37,6 +37,12 @@ export function forgetNullableDefaults(envelope: Json): void {
     if (field === 'before' || field === 'after') for (const column of fields) if (column.optional) delete column.default;
 }
 
+/** Whether a member is one of the parameters by which our schemas say how texts compare, or a set of only those. */
+function isOwnParameter(name: string, ours: Json, theirs: Json): boolean {
+  const names = name === 'parameters' && theirs[name] === undefined ? Object.keys(ours[name]) : [name];
+  return names.every((each) => each.startsWith('__flotilla.'));
+}
+
 /** Lists each path at which two values differ. Fields of schemas are found by name. */
 export function differences(ours: Json, theirs: Json, path: string): string[] {
   const isTree = (value: Json) => value !== null && typeof value === 'object' && !('text' in value && Object.keys(value).length === 1);
@@ -44,7 +50,7 @@ export function differences(ours: Json, theirs: Json, path: string): string[] {
     String(isTree(value) || typeof value === 'string' ? JSON.stringify(value) : (value?.text ?? value)).slice(0, 200);
   if (!isTree(ours) || !isTree(theirs))
     return show(ours) === show(theirs) ? [] : [`${path}: ours ${show(ours)}, Debezium's ${show(theirs)}`];
-  const names = [...new Set([...Object.keys(ours), ...Object.keys(theirs)])];
+  const names = [...new Set([...Object.keys(ours), ...Object.keys(theirs)])].filter((name) => !isOwnParameter(name, ours, theirs));
   return names.flatMap((name) => differences(ours[name], theirs[name], `${path}/${theirs[name]?.field ?? name}`));
 }
 

@@ -1,4 +1,5 @@
 /** Reads the chunks of one table for an incremental snapshot. */
+
 import { ConnectorError, type SourceRecord } from 'flotilla/connect';
 import {
   type Chunk,
@@ -16,6 +17,7 @@ import {
 } from '../../common/debezium/incremental/reader.ts';
 import { warnOfDoubling } from '../../common/debezium/topic-contents.ts';
 import type { BinlogPosition } from '../binlog/dump.ts';
+import { type Collations, fetchCollations } from '../collations.ts';
 import { type Connection, errnoOf, literal, qualified, quoted, type RawRow } from '../connection.ts';
 import { type Column, keyColumns, type Table } from '../ddl/index.ts';
 import { describeTable, MISSING, type TableDescription } from '../describe.ts';
@@ -83,13 +85,13 @@ export class ChunkReader implements TableReader<Cell, StreamedChange> {
   #fitting: CapturedTable | undefined;
   #isChecked = false;
 
-  private constructor(parts: ChunkReaderOptions, collations: ReadonlyMap<string, string>) {
+  private constructor(parts: ChunkReaderOptions, collations: Collations) {
     const { current, streamed, request, session } = parts;
     // Prefer the definition that the stream parsed from DDL, so that snapshot and change records have the same schema. That definition has
     // details that the server does not keep, such as that a TINYINT was declared as BOOLEAN.
     const isSame = streamed !== undefined && shapeOf(streamed) === shapeOf(current.table);
     this.#options = parts;
-    this.#table = new CapturedTable(isSame ? streamed : current.table, session);
+    this.#table = new CapturedTable(isSame ? streamed : current.table, session, collations);
     this.#from = qualified(current.table);
     const { columns } = current.table;
     const find = (name: string) => {
@@ -108,7 +110,9 @@ export class ChunkReader implements TableReader<Cell, StreamedChange> {
       column,
       read: createTextReader(column),
     }));
-    this.order = JSON.stringify(this.#columns.map(({ name, type, labels }) => [name, type, collations.get(name), labels]));
+    this.order = JSON.stringify(
+      this.#columns.map(({ name, type, labels }) => [name, type, collations.get(name.toLowerCase()) ?? '', labels]),
+    );
   }
 
   static async open(parts: ChunkReaderOptions): Promise<ChunkReader> {
@@ -116,8 +120,7 @@ export class ChunkReader implements TableReader<Cell, StreamedChange> {
     session.assertConfirmed(sql);
     await sql.query(SESSION);
     await sql.query('SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ');
-    const columns = await sql.query(`SHOW FULL COLUMNS FROM ${qualified(current.table)}`);
-    return new ChunkReader(parts, new Map(columns.map(([name = '', , collation = '']) => [name, collation])));
+    return new ChunkReader(parts, await fetchCollations(sql, current.table));
   }
 
   async read(cursor: KeyCursor | undefined, limit: number): Promise<Chunk<Cell> | string> {

@@ -2,6 +2,7 @@
 import { sentenceOf } from '../../base/errors.ts';
 import type { PrefixedText } from '../../base/packed-records.ts';
 import type { RecordToSend, Record as StoredRecord } from '../../client/index.ts';
+import { COLUMNS_HEADER } from '../../contracts/sql-state.ts';
 import { utf8Bytes } from '../../values/primitives.ts';
 import { ConnectorError, DataError, isOutage } from '../api/errors.ts';
 import type { Converter, ConverterContext, Transform, TransformContext } from '../api/plugin.ts';
@@ -10,9 +11,11 @@ import type { ProbeResult } from '../api/resync.ts';
 import { safeCauseOf, withSafeCause } from '../api/safe-cause.ts';
 import { classOf } from '../config/plugins.ts';
 import type { ConverterPart } from '../config/resolve.ts';
+import { isStruct } from '../converters/fit.ts';
 import { converters as builtIn } from '../converters/index.ts';
 import { JsonConverter } from '../converters/json/converter.ts';
 import { DECIMALS_HEADER, formatScales, restoreDecimals, ScalesParser } from '../converters/json/decimal-scales.ts';
+import { ViewRowReader } from '../converters/json/view-columns.ts';
 import { type Attempt, bindSystem, isOutdated, waitOut } from './attempt.ts';
 import { isFaultOfRecord } from './blame.ts';
 
@@ -68,6 +71,7 @@ export class Pipeline {
   readonly #steps: readonly Step[];
   /** Present for a sink that keeps a table, which must not store a decimal as base64. */
   readonly #scales: ScalesParser | undefined;
+  readonly #viewRows = new ViewRowReader();
   /** The stage that is running. */
   #stage: PipelineStage;
   /** Caches the last converted headers if they are frozen, because some sources give every record the same ones. */
@@ -133,7 +137,7 @@ export class Pipeline {
       if (data === undefined) return undefined;
       headers.push({ key: header.key, ...data });
     }
-    return this.#withDecimals(sinkRecordOf(topic, partition, stored, key, value, headers), stored);
+    return this.#withTypes(sinkRecordOf(topic, partition, stored, key, value, headers), stored);
   }
 
   /** Applies the transforms to a deserialized record. This is the second half of {@link fromBytes}. */
@@ -273,12 +277,20 @@ export class Pipeline {
     const finish = (all: readonly Data[]) => {
       const headers = storedHeaders.map((header, at) => ({ key: header.key, ...(all[at] as Data) }));
       const record = sinkRecordOf(topic, partition, stored, key, value, headers);
-      return this.transformed(this.#withDecimals(record, stored));
+      return this.transformed(this.#withTypes(record, stored));
     };
     return values.some((each) => each instanceof Promise) ? Promise.all(values).then(finish) : finish(values as Data[]);
   }
 
-  /** Turns the base64 text that the source's header names back into decimals, if the sink keeps a table. */
+  /** Gives plain JSON the types that a view's or a source's header names, if the sink keeps a table. */
+  #withTypes(record: SinkRecord, stored: StoredRecord): SinkRecord {
+    const columns = this.#scales && stored.headers.findLast(({ key }) => key === COLUMNS_HEADER)?.value;
+    if (!columns || record.valueSchema !== undefined || !isStruct(record.value)) return this.#withDecimals(record, stored);
+    const { schema, value } = this.#viewRows.read(columns, record.value);
+    return { ...record, valueSchema: schema, value };
+  }
+
+  /** Turns the base64 text that the source's header names back into decimals. */
   #withDecimals(record: SinkRecord, stored: StoredRecord): SinkRecord {
     const header = this.#scales && stored.headers.findLast(isDecimalsHeader);
     if (this.#scales === undefined || header === undefined) return record;
@@ -297,9 +309,13 @@ function isDecimalsHeader({ key }: { readonly key: string }): boolean {
   return key === DECIMALS_HEADER;
 }
 
-/** Leaves out the header with the decimals' scales, which belongs to the worker. */
+function isTypesHeader({ key }: { readonly key: string }): boolean {
+  return key === DECIMALS_HEADER || key === COLUMNS_HEADER;
+}
+
+/** Leaves out the headers that name types, which belong to the worker. */
 function headersForSink({ headers }: StoredRecord): StoredRecord['headers'] {
-  return headers.some(isDecimalsHeader) ? headers.filter((header) => !isDecimalsHeader(header)) : headers;
+  return headers.some(isTypesHeader) ? headers.filter((header) => !isTypesHeader(header)) : headers;
 }
 
 function sinkRecordOf(topic: string, partition: number, stored: StoredRecord, key: Data, value: Data, headers: readonly Header[]) {

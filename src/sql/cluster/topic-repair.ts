@@ -13,6 +13,7 @@ import type { Producer, Transaction } from '../../client/index.ts';
 import { type Catalog, edits, type PersistentQuery } from '../catalog/catalog.ts';
 import { CATALOG_WRITER } from '../catalog/names.ts';
 import type { Registry } from '../formats/layout.ts';
+import { dialectOfPlan } from '../plan/steps.ts';
 import type { QueryTopology } from '../topology/build.ts';
 import { openEncoder } from '../topology/encoder.ts';
 import type { CatalogLog } from './catalog-log.ts';
@@ -48,7 +49,7 @@ export async function repairTopic(
   if (query.repair?.worker !== site.workerId)
     await pause(environment, withJitter(HEAD_START_MS, environment.uint32() / 2 ** 32), signal, abortError);
   const writers = await stopEarlierWriters(parts, query, signal);
-  const encode = await openEncoder(sink, registry, signal);
+  const encode = await openEncoder(sink, dialectOfPlan(query.plan), registry, signal);
   const { partitions } = await client.admin.describeTopic(sink.topic, { signal });
   const maxBytes = site.limits.queryMemoryBytes;
   const corrections = new Corrections({ client, query, built, encode, writers, signal, maxBytes }, partitions.length);

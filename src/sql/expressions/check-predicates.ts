@@ -1,4 +1,5 @@
 /** Checks conditions by the rules of the dialect. Syntax that ksqlDB lacks follows PostgreSQL's rules in both dialects. */
+import { withCallRules, withPatternRules } from '../collations/checks.ts';
 import { type Place, SqlError } from '../errors.ts';
 import type { ComparisonOperator, Expression } from '../syntax/tree.ts';
 import { childrenOf } from '../syntax/walk.ts';
@@ -70,7 +71,8 @@ function checkConditionNode(node: Expression, parts: OperandChecker): Checked | 
 
 function checkPattern(node: Extract<Expression, { pattern: Expression }>, parts: OperandChecker): Checked {
   const { kind } = node;
-  const [text, pattern] = childrenOf(node).map((part) => parts.typed(part, STRING, kind.toUpperCase())) as [Checked, Checked];
+  const given = childrenOf(node).map((part) => parts.typed(part, STRING, kind.toUpperCase()));
+  const [text, pattern] = withPatternRules(given, node) as [Checked, Checked];
   const character = node.escape ?? '\\';
   if (character.length > 1 || (kind === 'ilike' && character.toLowerCase() !== character.toUpperCase()))
     throw new SqlError(`'${character}' cannot be an escape character. Choose one such as '!'.`, node);
@@ -78,7 +80,7 @@ function checkPattern(node: Extract<Expression, { pattern: Expression }>, parts:
   if (kind === 'like' && !parts.isStandard) return condition(kind, node.escape ? args : [text, pattern]);
   if (kind !== 'similar') return predicate(kind, args);
   const regular = standardCall('SIMILAR_TO_ESCAPE', args.slice(1), parts.dialect, node);
-  return guarded(standardCall('REGEXP_LIKE', [text, regular], parts.dialect, node));
+  return guarded(withCallRules(standardCall('REGEXP_LIKE', [text, regular], parts.dialect, node), parts.dialect, node));
 }
 
 /** Returns the items of a row constructor, `(a, b)` or `ROW(a, b)`, or undefined for any other node. */

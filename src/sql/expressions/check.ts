@@ -1,6 +1,8 @@
 /** Resolves the names and types of an expression. Every function here throws a SqlError to refuse it. */
 
 import { DAY_MS } from '../../java/calendar.ts';
+import { checkCollate, requireRules, withCallRules, withCommonRules, withTextRules } from '../collations/checks.ts';
+import { asDuration, withComparedDurations, withDurationArguments } from '../collations/duration-checks.ts';
 import { type Place, SqlError } from '../errors.ts';
 import type { SqlFunction } from '../functions/definition.ts';
 import { CLOCK_WORDS } from '../syntax/keywords.ts';
@@ -93,7 +95,8 @@ class Checker implements OperandChecker {
   }
 
   check(node: Expression): Checked {
-    const checked = (this.#usersOfParameters.has(node) ? undefined : this.#scope.replace?.(node)) ?? this.#node(node);
+    const checked =
+      (this.#usersOfParameters.has(node) ? undefined : this.#scope.replace?.(node)) ?? withTextRules(this.#node(node), this.dialect, node);
     this.#note(node, checked);
     if (checked.kind !== 'column') return checked;
     const column: Checked = { kind: 'column', type: checked.type, index: checked.index };
@@ -125,13 +128,15 @@ class Checker implements OperandChecker {
       if (times?.has(at)) return this.#asTime(this.check(arg));
       return arg.kind === 'column' && units.has(at) ? checkUnit(arg) : this.check(arg);
     });
-    const call = checkClauses(node, fn, args, {
+    const call = checkClauses(node, fn, withDurationArguments(fn.name, args), {
       check: (part) => this.check(part),
       condition: (part) => toPlainFilter(this.typed(part, BOOLEAN, 'FILTER')),
       sortKey: (key) => collated(key, this.dialect),
       resolve: (all) => {
         const typed = CHOICES.has(fn.name) && all.every((arg) => 'type' in arg) ? withHeldLiterals(all) : all;
-        return collatedCall(resolveCall(fn, typed, this.dialect, node), this.dialect);
+        const resolved = withCallRules(resolveCall(fn, typed, this.dialect, node), this.dialect, node);
+        if (node.isDistinct) for (const { type } of resolved.args) requireRules(type, 'equality', node);
+        return collatedCall(resolved, this.dialect);
       },
     });
     this.#note(node, call);
@@ -153,11 +158,13 @@ class Checker implements OperandChecker {
       case 'call':
         return this.call(node, this.#scalar(node));
       case 'special': {
-        const args = this.#parts(node).map((arg) => this.#asTime(arg));
-        return standardCall(node.name, args, this.dialect, node);
+        const args = withDurationArguments(node.name, this.#parts(node)).map((arg) => this.#asTime(arg as Checked));
+        return withCallRules(standardCall(node.name, args, this.dialect, node), this.dialect, node);
       }
+      case 'collate':
+        return checkCollate(this.check(node.operand), node.collation, node);
       case 'arithmetic': {
-        const sides = this.#parts(node);
+        const sides = this.#parts(node).map((side) => asDuration(side));
         const hasTime = sides.some(({ type }) => type.kind === 'INTERVAL' || isTemporal(heldTime(type) ?? type));
         const [left, right] = hasTime && /[+-]/.test(node.operator) ? sides.map((side) => this.#asTime(side)) : sides;
         return checkCalculation(node.operator, left as Checked, right as Checked, this, node);
@@ -166,13 +173,9 @@ class Checker implements OperandChecker {
         return this.#operator(node);
       case 'minus':
       case 'plus':
-        return checkSign(node.kind, this.check(node.operand), this, node);
+        return checkSign(node.kind, asDuration(this.check(node.operand)), this, node);
       case 'cast':
-        return checkWrittenCast(
-          node,
-          (type) => (isTemporal(type) ? this.#asTime(this.check(node.operand)) : this.check(node.operand)),
-          this,
-        );
+        return checkWrittenCast(node, (type) => this.#castOperand(node.operand, type), this);
       case 'subscript':
         return (this.isStandard ? checkStandardSubscript : checkSubscript)(this.check(node.operand), this.check(node.index), node);
       case 'slice':
@@ -197,6 +200,12 @@ class Checker implements OperandChecker {
       default:
         return checkPredicate(node, this) ?? checkConstant(node as Literal, this);
     }
+  }
+
+  #castOperand(node: Expression, target: SqlType): Checked {
+    const operand = this.check(node);
+    if (target.kind === 'INTERVAL') return asDuration(operand, target);
+    return isTemporal(target) ? asDuration(this.#asTime(operand)) : operand;
   }
 
   #operator(node: Expression & { kind: 'operator' }): Checked {
@@ -251,7 +260,8 @@ class Checker implements OperandChecker {
   }
 
   compared(nodes: readonly Expression[]): Checked[] {
-    const parts = nodes.map((node) => this.check(node));
+    const given = nodes.map((node) => this.check(node));
+    const parts = withCommonRules(withComparedDurations(given, nodes), 'equality', nodes[0] as Place);
     if (!parts.some((part) => this.#times.has(part))) return this.#withMicroseconds(parts, nodes);
     // Convert the other operands to milliseconds and leave the time column unchanged, so that planners can find its bounds.
     const isTime = (part: Checked) =>

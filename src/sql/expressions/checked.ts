@@ -111,6 +111,7 @@ export interface CheckedOperation {
  *   instant             the text of a time, as a NUMERIC of milliseconds with their fraction
  *   -> ->> #> #>>       JSON and the steps into it
  *   canonical           an equal value, spelled as `canonical.ts` says
+ *   exact               the text of a captured time or interval, as the node's type; fails if that loses a digit
  *   without             JSON and a key or a position
  *   position            a position in an array; fails if it is negative
  *   item, slice         an array and a position from 0, or two positions from 1
@@ -120,7 +121,7 @@ export interface CheckedStandard {
   readonly operator:
     | ('value' | 'and' | 'or' | 'not' | 'isTrue' | 'isFalse' | Comparison | 'between' | 'symmetric' | 'in' | 'any' | 'all' | 'rows')
     | ('like' | 'ilike' | Arithmetic | 'minus' | '&' | '|' | '#' | '<<' | '>>' | '||' | 'cast' | 'json' | 'instant' | 'canonical')
-    | ('->' | '->>' | '#>' | '#>>' | 'without' | 'position' | 'item' | 'slice' | 'document');
+    | ('->' | '->>' | '#>' | '#>>' | 'without' | 'position' | 'item' | 'slice' | 'document' | 'exact');
   readonly type: SqlType;
   readonly args: readonly Checked[];
 }

@@ -4,6 +4,7 @@
  * Matches the characters that can sort differently by code point than by UTF-16 code unit. That happens only if both strings contain one.
  */
 export const SORTED_APART = /[\ud800-\uffff]/;
+const ALL_SORTED_APART = new RegExp(SORTED_APART, 'g');
 
 /**
  * Maps a UTF-16 code unit to a rank that sorts in code point order, by moving surrogates above all other units. The mapping must not
@@ -12,6 +13,11 @@ export const SORTED_APART = /[\ud800-\uffff]/;
 export function rankOfUnit(unit: number): number {
   if (unit < 0xd800) return unit;
   return unit < 0xe000 ? unit + 0x2000 : unit - 0x800;
+}
+
+/** Returns a string whose UTF-16 code units sort as the text's code points do. */
+export function rankedText(text: string): string {
+  return text.replace(ALL_SORTED_APART, (unit) => String.fromCharCode(rankOfUnit(unit.charCodeAt(0))));
 }
 
 /** JavaScript's own order, in which texts go by their code units. */

@@ -3,6 +3,7 @@ import { assert } from '../../base/assert.ts';
 import { isSameBytes } from '../../base/bytes.ts';
 import type { Decimal } from '../../values/decimal.ts';
 import { toLatin1 } from '../../values/scalars.ts';
+import { rulesOf } from '../collations/rules.ts';
 import { heldTime, type Interval, isCollated, type MapType, type Numeric, type SqlType, type Struct, type Value } from '../types.ts';
 import { compareCodePoints, comparePrimitives } from './code-points.ts';
 import { intervalLength } from './intervals.ts';
@@ -34,6 +35,7 @@ export function isOrderable({ kind }: SqlType): boolean {
 
 /** Whether the values of a type are JavaScript primitives that `===` and `<` compare correctly. */
 export function isPrimitive(type: SqlType): boolean {
+  if (type.kind === 'STRING') return rulesOf(type).identity === undefined && rulesOf(type).sortKey === undefined;
   return isOrderable(type) && type.kind !== 'JSON' && !(type.kind in COMPARATORS);
 }
 
@@ -46,6 +48,8 @@ export function comparatorOf(type: SqlType): Comparator {
   if (type.kind === 'DOUBLE') return compareDoubles as Comparator;
   if (heldTime(type) !== undefined) return compareIsoTimes as Comparator;
   if (type.kind === 'JSON') return jsonComparatorOf(type);
+  const { sortKey } = rulesOf(type);
+  if (sortKey !== undefined) return (a, b) => comparePrimitives(sortKey(a as string), sortKey(b as string));
   if (isCollated(type)) return COLLATED[type.kind] as Comparator;
   return (COMPARATORS[type.kind] ?? comparePrimitives) as Comparator;
 }
@@ -79,6 +83,10 @@ function compareBytes(a: Uint8Array, b: Uint8Array): number {
  */
 export function equalityOf(type: SqlType): Equality {
   if (heldTime(type) !== undefined) return (a, b) => a === b || timeIdentity(a) === timeIdentity(b);
+  if (type.kind === 'STRING' && !isPrimitive(type)) {
+    const identity = identityOf(type);
+    return (a, b) => a === b || identity(a) === identity(b);
+  }
   if (isPrimitive(type)) return type.kind === 'DOUBLE' ? Object.is : (a, b) => a === b;
   const isEqual = objectEquality(type);
   return (a, b) => a === b || (a !== null && b !== null && isEqual(a as never, b as never));
@@ -122,8 +130,9 @@ export function identityOf(type: SqlType): (value: Value) => Identity {
   // A Map treats -0 and 0 as the same key, so -0 gets a key of its own.
   if (type.kind === 'DOUBLE') return (value) => (Object.is(value, -0) ? '-0' : (value as Identity));
   if (heldTime(type) !== undefined) return timeIdentity;
-  if (isPrimitive(type)) return (value) => value as Identity;
-  const identity = objectIdentity(type);
+  const { identity: ofText } = rulesOf(type);
+  if (ofText === undefined && (type.kind === 'STRING' || isPrimitive(type))) return (value) => value as Identity;
+  const identity = ofText ?? objectIdentity(type);
   return (value) => (value === null ? null : identity(value as never));
 }
 

@@ -1,6 +1,7 @@
 /** Which types widen to which: INTEGER, BIGINT, DECIMAL, NUMERIC, DOUBLE, and DATE to TIMESTAMP, also inside containers. */
 
 import { MAX_DIGITS } from '../../values/decimal.ts';
+import { commonNative } from '../collations/rules.ts';
 import {
   arrayOf,
   type DecimalType,
@@ -76,6 +77,8 @@ function unify(a: SqlType, b: SqlType, mergesFields: boolean): SqlType | undefin
   }
   if (isNumeric(a) && isNumeric(b)) return unifyNumbers(a, b);
   if (a.kind === 'JSON' || b.kind === 'JSON') return a.kind === 'JSON' ? unifyWithJson(a, b) : unifyWithJson(b, a);
+  if (a.kind === 'STRING' && b.kind === 'STRING' && (a.native ?? b.native))
+    return { kind: 'STRING', native: commonNative(a.native, b.native) };
   if (a.kind === 'STRING' && b.kind === 'STRING') return a.holds === b.holds ? a : a.holds && b.holds ? ISO_TIMESTAMP : STRING;
   return unifyTimes(heldTime(a) ?? a, heldTime(b) ?? b) ?? (a.kind === b.kind ? a : undefined);
 }

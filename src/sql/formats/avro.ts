@@ -28,6 +28,7 @@ import {
   storedDecimal,
 } from './codec.ts';
 import { eachEntry, eachItem, structBuilder } from './coercion.ts';
+import { withConnectNames } from './connect/native-texts.ts';
 import { unfit } from './row-errors.ts';
 import { SchemaWalk } from './schema-walk.ts';
 
@@ -168,8 +169,7 @@ function scalarOf(avro: Exclude<AvroType, UnionType>): AvroConversion {
   const type = isDecimal ? storedDecimal(digits('precision', 'connect.decimal.precision'), digits('scale', 'scale')) : undefined;
   if (type === undefined) {
     const scalar = SCALARS.get(`${kind} ${logical}`) ?? SCALARS.get(kind) ?? NULL;
-    const logicalName = properties.get('connect.name');
-    return { type: typeof logicalName === 'string' ? { ...scalar, logicalName } : scalar, read: same, write: same };
+    return { type: withConnectNames(scalar, properties.get('connect.name'), parameters), read: same, write: same };
   }
   const size = avro.kind === 'fixed' ? avro.size : 1;
   const limits = { ...type, kind: 'decimal' } as const;

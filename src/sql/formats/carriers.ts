@@ -6,7 +6,7 @@ import { isJson } from '../../base/json/text.ts';
 import { Mismatch } from '../../schema/mismatch.ts';
 import { RowError } from '../errors.ts';
 import { unquotedJson } from '../expressions/json-values.ts';
-import { decimalOfNumeric, doubleOfNumeric, numericText } from '../expressions/numerics.ts';
+import { numericText } from '../expressions/numerics.ts';
 import {
   arrayOf,
   BIGINT,
@@ -24,6 +24,9 @@ import {
 import type { Convert } from './codec.ts';
 import type { Layout, Writer } from './layout.ts';
 import { scalarPrinter, tryingParser } from './scalars.ts';
+
+/** The decimal for a NUMERIC. It holds any BIGINT, and has the most digits that Parquet's readers and data warehouses take. */
+const ANY_NUMBER = decimalOf(38, 18);
 
 /** Thrown if a NUMERIC value does not fit its field in the schema. */
 class NumberMismatch extends Mismatch {}
@@ -59,7 +62,8 @@ export function clientTypeOf(type: SqlType): SqlType {
  * values.
  */
 export function withSchemaTypes(layout: Layout): Layout {
-  const ofNumeric = ({ sampled }: ScalarType) => (sampled === 'long' ? BIGINT : sampled === 'huge' ? decimalOf(38, 0) : DOUBLE);
+  const usual = layout.isExact ? ANY_NUMBER : DOUBLE;
+  const ofNumeric = ({ sampled }: ScalarType) => (sampled === 'long' ? BIGINT : sampled === 'huge' ? decimalOf(38, 0) : usual);
   return { ...layout, columns: layout.columns.map(({ name, type }) => ({ name, type: carrierOf(type, ofNumeric) })) };
 }
 
@@ -73,17 +77,15 @@ export function carrierConversion(given: SqlType, stored: SqlType): Convert | un
   const parse = tryingParser(stored);
   return (value) => {
     const result = stored.kind === 'DOUBLE' ? doubleFor(value as Numeric) : parse(numericText(value as Numeric));
-    if (result === undefined) throw new NumberMismatch(`the number does not fit the schema's ${typeText(stored)}`);
+    if (result === undefined)
+      throw new NumberMismatch(`the number does not fit the schema's ${typeText(stored)}. Cast it to a DECIMAL that holds it, or round it`);
     return result;
   };
 }
 
-/**
- * Converts a NUMERIC to a double. A long fraction is rounded, but a whole number that would lose digits gives undefined, as it may be an
- * id.
- */
+/** Returns the double that has the digits of a NUMERIC, if there is one. */
 function doubleFor(value: Numeric): number | undefined {
-  return typeof value === 'number' || decimalOfNumeric(value).scale > 0 ? doubleOfNumeric(value) : undefined;
+  return typeof value === 'number' ? value : undefined;
 }
 
 /**

@@ -23,6 +23,8 @@ export type StoredType = SqlType & {
   readonly logicalName?: string | undefined;
   /** True if the schema allows no null here, and has no default to use instead. Default: false. */
   readonly isRequired?: boolean;
+  /** True if Protobuf writes a null here as zero or as empty. Default: false. */
+  readonly losesNull?: boolean;
   /** Whether a JSON Schema lets its object lack this property. Default: false. */
   readonly isOmissible?: boolean;
   /** The value that a JSON Schema uses in place of a null that it does not allow, if any. */

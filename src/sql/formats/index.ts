@@ -3,7 +3,7 @@
 import { throwIfAborted } from '../../base/abort.ts';
 import { withNullForMisfits } from './carriers.ts';
 import { checkLayout, traitsOf } from './check.ts';
-import { withDeclaredPayloads, withGuessedPayloads } from './connect/payloads.ts';
+import { guessedPayloadReader, withDeclaredPayloads } from './connect/payloads.ts';
 import { delimitedReader, delimitedWriter } from './delimited.ts';
 import { declareSubject, framedReader, framedWriter, unframedCodec } from './framed.ts';
 import { jsonReader, jsonWriter } from './json.ts';
@@ -45,7 +45,10 @@ export async function openGuessedReader(
     load,
     read: lenientReader(read, layout.columns.length, needed?.size === 0 ? undefined : guessing.misfit),
   });
-  if (name === 'JSON') return lenient({ load: undefined, read: withGuessedPayloads(guessedJsonReader(layout, needed, guessing), layout) });
+  if (name === 'JSON') {
+    const read = guessedPayloadReader(layout, (each, stored) => guessedJsonReader(each, needed, guessing, stored));
+    return lenient({ load: undefined, read });
+  }
   return traitsOf(name).usesRegistry ? lenient(framedReader(layout, registry, needed, guessing)) : openReader(layout, registry, signal);
 }
 

@@ -57,6 +57,8 @@ export function inferredType(stored: SqlType, names: 'kept' | 'folded' | 'spelle
   switch (stored.kind) {
     case 'DECIMAL':
       return decimalOf(stored.precision, stored.scale);
+    case 'STRING':
+      return stored.native === undefined ? STRING : { kind: 'STRING', native: stored.native };
     case 'ARRAY':
       return arrayOf(inferredType(stored.element, names));
     case 'MAP':

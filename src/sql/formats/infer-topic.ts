@@ -134,6 +134,7 @@ function detectJson(
   const isEnvelope = (object: JsonObject) => object.size === 2 && object.has('schema') && isObjectOrNull(object.get('payload'));
   const hasEnvelope = objects.length > 0 && objects.every(isEnvelope);
   const survey = new Survey(hasEnvelope, names);
+  for (const bytes of values.toReversed()) survey.addSchema(bytes);
   for (const bytes of values) survey.add(bytes);
   survey.root.settle();
   const { columns } = new JsonColumns(survey.root, NO_USAGE);

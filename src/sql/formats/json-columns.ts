@@ -1,5 +1,6 @@
 /** Derives SQL columns from the shape of sampled JSON records. */
 import { arrayOf, BOOLEAN, type Column, ISO_DATE, mapOf, NUMERIC, type SqlType, STRING, structOf } from '../types.ts';
+import { logicalTypeOf, needsSchema } from './connect/logical-types.ts';
 import { inUpperCase, RESERVED_NAMES, withSpelling } from './infer-columns.ts';
 import { pathTo } from './json-guessed.ts';
 import { JsonShape } from './json-shape.ts';
@@ -74,6 +75,9 @@ export class JsonColumns {
 
   #type(shape: JsonShape, at: FieldLocation): SqlType {
     const { names, whole, parents, json } = this.#usage;
+    const { stored } = shape;
+    const isOnlyNull = stored?.kind === 'BYTES' && shape.kinds.size === 0;
+    if (stored !== undefined && needsSchema(stored) && !isOnlyNull) return logicalTypeOf(stored).type;
     const [kind = shape.members.size > 0 ? 'object' : undefined, other] = shape.kinds;
     if (kind === undefined) {
       this.usesUntyped ||= names.has(at.name);

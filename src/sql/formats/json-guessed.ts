@@ -5,7 +5,12 @@
 import { Mismatch } from '../../schema/mismatch.ts';
 import { isReserved } from '../catalog/source.ts';
 import { RowError } from '../errors.ts';
-import { type Column, type SqlType, STRING, type Value } from '../types.ts';
+import { numericText } from '../expressions/numerics.ts';
+import { type Column, isGuessedJson, type SqlType, STRING, type Value } from '../types.ts';
+import { type Convert, fieldFinder, orNull, type StoredType } from './codec.ts';
+import { logicalTypeOf, needsSchema } from './connect/logical-types.ts';
+import { retyping } from './connect/retyping.ts';
+import { payloadStyle } from './connect/schema.ts';
 import { CLOSE_OBJECT, COLON, GIVE_UP, JsonInput, LETTER_N, NO_BYTES, OPEN_OBJECT } from './json-input.ts';
 import { arrayScanner, mapScanner, ObjectScanner, type Scan, scannerOf, structScanner } from './json-scanner.ts';
 import { exactStyle, type JsonReader, MAX_JSON_DEPTH } from './json-text.ts';
@@ -14,15 +19,16 @@ import { unfit } from './row-errors.ts';
 
 /**
  * Creates the reader for records that are JSON objects with one member per column. The reader throws a RowError for any other record,
- * unless the query needs no column.
+ * unless the query needs no column. `stored` is the type of the records, if they are the payloads of one of Connect's schemas.
  */
 export function guessedJsonReader(
   { columns, format }: Layout,
   needed: ReadonlySet<number> | undefined,
   guessing: GuessContext,
+  stored?: StoredType,
 ): Reader['read'] {
   const isUnused = needed?.size === 0;
-  const object = guessedObjectScanner(columns, needed, guessing);
+  const object = guessedObjectScanner(columns, needed, guessing, stored);
   const input = new JsonInput(MAX_JSON_DEPTH);
   const record = (row: Value[], at: number): boolean => {
     const isObject = input.peek() === OPEN_OBJECT;
@@ -53,8 +59,9 @@ export function guessedObjectScanner(
   columns: readonly Column[],
   needed: ReadonlySet<number> | undefined,
   guessing: GuessContext,
+  stored?: StoredType,
 ): ObjectScanner {
-  return new GuessedScannerBuilder(guessing).object(columns, '', (index) => needed?.has(index) ?? true, guessing.guess.hasStar);
+  return new GuessedScannerBuilder(guessing).object(columns, '', (index) => needed?.has(index) ?? true, guessing.guess.hasStar, stored);
 }
 
 /**
@@ -98,13 +105,22 @@ class GuessedScannerBuilder {
    * Builds the scanner for an object. A field takes the last member with its exact spelling, or else the first in another letter case.
    * `isWhole` means that the query selects all fields.
    */
-  object(fields: readonly Column[], path: string, isNeeded: (index: number) => boolean, isWhole: boolean): ObjectScanner {
+  object(
+    fields: readonly Column[],
+    path: string,
+    isNeeded: (index: number) => boolean,
+    isWhole: boolean,
+    stored?: StoredType,
+  ): ObjectScanner {
     const { guess, listener } = this.#guessing;
     const spellings = fields.map(({ name, spelling = name }) => spelling);
     const paths = spellings.map((spelling) => pathTo(path, spelling));
-    const scans = fields.map(({ name, type }, index) =>
-      isNeeded(index) ? this.#value(type, paths[index] as string, isWhole || !this.#partial.has(name.toUpperCase())) : undefined,
-    );
+    const find = fieldFinder(stored?.kind === 'STRUCT' ? stored.fields : []);
+    const scans = fields.map(({ name, spelling = name, type }, index) => {
+      if (!isNeeded(index)) return undefined;
+      const own = (find(spelling) ?? find(name))?.type;
+      return this.#value(type, paths[index] as string, isWhole || !this.#partial.has(name.toUpperCase()), own);
+    });
     const exact = new Map(spellings.map((spelling, index) => [spelling, index]));
     const folded = new Map(fields.map(({ name }, index) => [name, index]));
     return new ObjectScanner(fields.length, (name) => {
@@ -117,18 +133,20 @@ class GuessedScannerBuilder {
     });
   }
 
-  #value(type: SqlType, path: string, isWhole: boolean): Scan {
+  #value(type: SqlType, path: string, isWhole: boolean, stored: StoredType | undefined): Scan {
     const misfit: Scan = (input, first) => {
       input.skip(0);
       if (first !== LETTER_N)
         this.#guessing.misfit(`The field ${path} has ${KINDS[String.fromCharCode(first)] ?? 'a number'} that is no ${type.kind}.`);
       return null;
     };
-    if (type.kind === 'ARRAY') return arrayScanner(this.#value(type.element, path, isWhole), misfit);
-    if (type.kind === 'MAP') return mapScanner(this.#value(type.value, path, isWhole), misfit);
+    if (stored !== undefined && needsSchema(stored)) return orElse(logicalScanner(stored, type), misfit);
+    const item = stored?.kind === 'ARRAY' ? stored.element : stored?.kind === 'MAP' ? stored.value : undefined;
+    if (type.kind === 'ARRAY') return arrayScanner(this.#value(type.element, path, isWhole, item), misfit);
+    if (type.kind === 'MAP') return mapScanner(this.#value(type.value, path, isWhole, item), misfit);
     if (type.kind !== 'STRUCT') return orElse(scalarScanner(type), misfit);
     const isNeeded = (index: number) => isWhole || this.#names.has((type.fields[index] as Column).name.toUpperCase());
-    return structScanner(type.fields, this.object(type.fields, path, isNeeded, isWhole), misfit);
+    return structScanner(type.fields, this.object(type.fields, path, isNeeded, isWhole, stored), misfit);
   }
 }
 
@@ -140,6 +158,17 @@ const KINDS: Readonly<Record<string, string>> = { '"': 'a string', '{': 'an obje
  */
 function withoutCodes(type: SqlType, usual: JsonReader): JsonReader {
   return (json) => (typeof json === 'string' && /^(?:\+|0\d)/.test(json) ? unfit(type, json) : usual(json));
+}
+
+/** Reads a value by the record's own schema, and converts it to the column's type. */
+function logicalScanner(stored: StoredType, wanted: SqlType): Scan {
+  const { type, convert } = logicalTypeOf(stored);
+  // A column that was planned before the first record, or from records without a schema, takes a time or bytes as they are written.
+  const isUntyped = isGuessedJson(wanted) || (wanted.kind === 'STRING' && type.kind === 'BYTES');
+  if (isUntyped && type.kind !== 'NUMERIC') return scalarScanner(wanted);
+  const scan = scannerOf(stored, true, payloadStyle);
+  const retype = isUntyped ? orNull(numericText as Convert) : retyping(type, wanted);
+  return (input, first) => retype(convert(scan(input, first)));
 }
 
 function scalarScanner(type: SqlType): Scan {

@@ -7,6 +7,7 @@ import { referencedSources } from '../../schema/references.ts';
 import type { SchemaSource } from '../../schema/types.ts';
 import { arrayOf, BIGINT, BOOLEAN, BYTES, type Column, DOUBLE, INTEGER, mapOf, STRING, structOf } from '../types.ts';
 import { CONNECT_NAMES, type StoredType, storedDecimal } from './codec.ts';
+import { withConnectNames } from './connect/native-texts.ts';
 import { storedStyle } from './json-forms.ts';
 import { jsonReaderOf } from './json-text.ts';
 import { SchemaWalk } from './schema-walk.ts';
@@ -146,5 +147,5 @@ function scalarOf(json: JsonObject): StoredType {
   const logical = Object.values(CONNECT_NAMES).includes(title as string) ? SCALARS.get(`${name} ${title}`) : undefined;
   const scalar = logical ?? SCALARS.get(`${name} ${json.get('connect.type')}`) ?? SCALARS.get(`${name}`);
   if (scalar === undefined) return ANY;
-  return typeof title === 'string' ? { ...scalar, logicalName: title } : scalar;
+  return withConnectNames(scalar, title, parameters);
 }

@@ -2,6 +2,9 @@
 
 import { parseInteger } from '../../java/numbers.ts';
 import { nanosecondsIn, parseIsoTime } from '../expressions/iso-times.ts';
+import type { StoredType } from './codec.ts';
+import { EnvelopeOpener } from './connect/envelope.ts';
+import { needsSchema } from './connect/logical-types.ts';
 import { seekPayload } from './json-guessed.ts';
 import { CLOSE_ARRAY, CLOSE_OBJECT, COLON, GIVE_UP, JsonInput, LETTER_N, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from './json-input.ts';
 import { MAX_JSON_DEPTH } from './json-text.ts';
@@ -51,6 +54,8 @@ export class JsonShape {
   settled: { readonly isMap: boolean } | undefined;
   /** True if a query names this field, but no record has it. */
   isUnseen = false;
+  /** The type that the first of Connect's schemas with this field has given it. */
+  stored: StoredType | undefined;
 
   get isMap(): boolean {
     return this.settled?.isMap ?? (this.members.size === 0 || this.others !== undefined);
@@ -95,17 +100,38 @@ export class Survey {
   readonly format: FormatChoice;
   readonly #input = new JsonInput(MAX_JSON_DEPTH);
   readonly #names: ReadonlySet<string>;
+  readonly #envelopes = new EnvelopeOpener((stored) => stored && this.#describe(this.root, stored, 0));
   #members = 0;
   #nameChars = 0;
 
   /** `names` are the query's names in upper case. Members with such a name are tracked even in an object that has reached its limit. */
   constructor(hasEnvelope: boolean, names: ReadonlySet<string>) {
-    this.format = { name: 'JSON', ...(hasEnvelope && { hasEnvelope }) };
+    this.format = { name: 'JSON', ...(hasEnvelope && { hasEnvelope, usesSchemas: true }) };
     this.#names = names;
+  }
+
+  /** Notes the types in an envelope's schema, for the fields that have none yet. So the newest records should come first. */
+  addSchema(bytes: Uint8Array): void {
+    if (this.format.hasEnvelope) this.#envelopes.open(bytes);
+  }
+
+  #describe(shape: JsonShape, stored: StoredType, level: number): void {
+    // A schema that was inferred from a document has bytes for a null.
+    if (shape.stored === undefined || (shape.stored.kind === 'BYTES' && shape.settled === undefined)) shape.stored = stored;
+    if (level >= MAX_LEVELS || needsSchema(stored)) return;
+    if (stored.kind === 'ARRAY') {
+      shape.element ??= new JsonShape();
+      this.#describe(shape.element, stored.element, level + 1);
+    }
+    for (const { name, type } of stored.kind === 'STRUCT' ? stored.fields : []) {
+      const member = shape.members.get(name) ?? this.#newMember(shape, name, level);
+      if (member !== undefined && member !== shape.others) this.#describe(member, type, level + 1);
+    }
   }
 
   /** Adds a record's value to the shape. A value that is not a JSON object is ignored. */
   add(bytes: Uint8Array): void {
+    this.addSchema(bytes);
     const input = this.#input;
     try {
       if (input.begin(bytes) !== OPEN_OBJECT) return;

@@ -22,6 +22,8 @@ export interface FormatChoice {
    * WITH. If it is not set, each record is tested for an envelope: see `connect/payloads.ts`.
    */
   readonly hasEnvelope?: boolean | undefined;
+  /** With `hasEnvelope`: true if the envelopes' schemas have given the columns their types. Plans of earlier releases lack it. */
+  readonly usesSchemas?: true;
   /**
    * For JSON: true if a number that does not fit its integer column fails the record, instead of losing digits. It is used for inferred
    * columns in plans that have no {@link Guess}.
@@ -39,6 +41,8 @@ export interface Layout {
   readonly columns: readonly Column[];
   /** False if there is a single column that is stored as a bare value, without a record around it. */
   readonly isWrapped: boolean;
+  /** True if a writer must keep each value or fail, as outside ksqlDB's dialect. It is not stored. See `exact-layout.ts`. */
+  readonly isExact?: true;
 }
 
 /** Describes how a query uses a source whose columns were guessed from sampled records, instead of being declared. Plans store it. */
@@ -79,8 +83,6 @@ export interface FieldListener {
    * groups by an alias of the same name.
    */
   omitted(path: string): void;
-  /** Called when a time in a captured table loses its digits beyond milliseconds, because the column's type cannot hold them. */
-  truncated(path: string): void;
 }
 
 /**

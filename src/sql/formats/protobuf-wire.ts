@@ -136,7 +136,7 @@ export function singleFieldCodec(
   return {
     name,
     number,
-    type: { ...item.type, isRequired: presence === 'required' },
+    type: { ...item.type, isRequired: presence === 'required', losesNull: presence === 'implicit' },
     ...(item.merging ?? { read: item.read }),
     absent: () => (presence === 'implicit' ? item.zero : null),
     write(output, value) {
@@ -150,7 +150,7 @@ export function listFieldCodec(name: string, number: number, item: ValueCodec, i
   return {
     name,
     number,
-    type: arrayOf(item.type),
+    type: { ...arrayOf({ ...item.type, losesNull: true } as StoredType), losesNull: true },
     read(input, wireType, before) {
       const items = (before ?? []) as Value[];
       if (wireType === item.wireType) items.push(item.read(input));
@@ -173,7 +173,7 @@ export function mapFieldCodec(name: string, number: number, key: FieldCodec, val
   return {
     name,
     number,
-    type: { kind: 'MAP', key: key.type, value: value.type },
+    type: { kind: 'MAP', key: key.type, value: value.type, losesNull: true },
     read(input, _, before) {
       const struct = entry.read(input) as Struct;
       return ((before ?? new Map()) as Map<Value, Value>).set(struct['key'] as Value, struct['value'] as Value);

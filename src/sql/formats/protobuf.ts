@@ -9,12 +9,13 @@ import type { ProtobufCodec } from '../../schema/protobuf/codec.ts';
 import type { ProtobufSchema } from '../../schema/protobuf/format.ts';
 import { readIndexes } from '../../schema/protobuf/message-indexes.ts';
 import { checkWire } from '../../schema/protobuf/wire-check.ts';
-import { isWrapper, logicalMessageOf, paramsOf, symbolFinder } from '../../values/protobuf/confluent.ts';
+import { connectNamesIn, isWrapper, logicalMessageOf, paramsOf, symbolFinder } from '../../values/protobuf/confluent.ts';
 import { refuse } from '../../values/refusals.ts';
 import { RowError } from '../errors.ts';
 import { type SqlType, STRING, type Struct, type Value } from '../types.ts';
 import { ABSENT_BYTES } from './absent-bytes.ts';
 import { type Codec, type SchemaFormatSupport, storedDecimal } from './codec.ts';
+import { withConnectNames } from './connect/native-texts.ts';
 import { generateProtoFile } from './protobuf-schema.ts';
 import {
   type FieldCodec,
@@ -121,7 +122,11 @@ class ProtobufMapping {
 
   #item(field: DescField): ValueCodec | undefined {
     if (field.enum !== undefined) return enumCodec(field.enum);
-    if (field.message === undefined) return scalarCodec(field.scalar);
+    if (field.message === undefined) {
+      const scalar = scalarCodec(field.scalar);
+      const { name, parameters } = connectNamesIn(paramsOf(field, this.#registry));
+      return { ...scalar, type: withConnectNames(scalar.type, name, new Map(Object.entries(parameters))) };
+    }
     const message = this.message(field.message);
     if (message === undefined) return undefined;
     if (isWrapper(field.message) && message.type.kind === 'STRUCT') {

@@ -3,6 +3,7 @@ import { Mismatch, within } from '../../schema/mismatch.ts';
 import { type SqlType, type Struct, structOf, type Value } from '../types.ts';
 import type { Codec } from './codec.ts';
 import { fieldReadConversions, readConversion, structWriteConversion, writeConversion } from './coercion.ts';
+import { nullCheckerOf } from './exact-layout.ts';
 import type { GuessContext, Layout, Reader } from './layout.ts';
 
 /** The type of the whole key or value. */
@@ -54,7 +55,12 @@ export function rowReader(layout: Layout, { type, read }: Codec, needed?: Readon
 export function rowWriter(layout: Layout, { type, write }: Codec, isExact = true): (values: readonly Value[]) => Uint8Array | null {
   if (layout.isWrapped && type.kind === 'STRUCT') {
     const build = structWriteConversion(layout.columns, type, isExact, (_, index) => (values: readonly Value[]) => values[index] as Value);
-    return (values) => write(build(values));
+    const checkNulls = layout.isExact && nullCheckerOf(type);
+    return (values) => {
+      const struct = build(values);
+      checkNulls?.(struct);
+      return write(struct);
+    };
   }
   const convert = writeConversion(typeOf(layout), type, isExact);
   return (values) => (values[0] === null ? null : write(convert(values[0] as Value)));

@@ -5,7 +5,7 @@ import { type Capture, columnsIn, layoutOf, type Source, type SourceColumn } fro
 import { type Place, RowError, SqlError } from '../errors.ts';
 import { nanosecondsIn } from '../expressions/iso-times.ts';
 import { isFromMongodb, toPlainJson } from '../formats/changes/documents.ts';
-import { eventMembersOf, findNullableDefaults, isChangeEvent, rowTypeOf } from '../formats/changes/events.ts';
+import { eventMembersOf, isChangeEvent, rowTypeOf } from '../formats/changes/events.ts';
 import { changeValueReader } from '../formats/changes/values.ts';
 import { traitsOf } from '../formats/check.ts';
 import { isSupported } from '../formats/codec.ts';
@@ -21,7 +21,7 @@ import { parseDocument } from '../formats/json-text.ts';
 import type { FormatChoice, Guess, Layout, Registry } from '../formats/layout.ts';
 import { lenientText } from '../formats/scalars.ts';
 import { fetchLatestId, fetchSchemaById } from '../formats/schemas.ts';
-import { type Column, containsKind, heldTime, type Row, type ScalarType, STRING, type Struct, type StructType } from '../types.ts';
+import { type Column, heldTime, type Row, type ScalarType, STRING, type Struct, type StructType } from '../types.ts';
 
 /** A decimal as a connector writes it with `decimal.handling.mode=string`. */
 const DECIMAL_TEXT = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?|NAN|(?:POSITIVE|NEGATIVE)_INFINITY)$/;
@@ -45,8 +45,6 @@ interface SampledEvents {
   readonly capture: Capture;
   /** The names of the fields of the events. */
   readonly fields: readonly string[];
-  /** The columns whose nulls the JSON converter replaces with their defaults, unless it is told not to. */
-  readonly defaulted?: readonly string[];
 }
 
 /** Returns the table that the sampled records are changes of, or undefined if they are not change events. */
@@ -152,15 +150,12 @@ function findJsonEvents(values: readonly Uint8Array[], usage: NameUsage): Sample
   const events = values.flatMap((value) => {
     const envelope = envelopes.open(value);
     const members = eventMembersOf(envelope?.payload ?? value);
-    return members === undefined ? [] : { value, members, rowType: envelope?.compiled };
+    return members === undefined ? [] : { members, rowType: envelope?.compiled };
   });
   if (2 * events.length <= values.length) return undefined;
   const common = { format: { name: 'JSON' }, fields: [...new Set(events.flatMap(({ members }) => [...members.keys()]))] } as const;
   const newest = events.at(-1);
-  if (newest?.rowType !== undefined) {
-    const defaulted = findNullableDefaults(newest.value).filter((name) => usage.hasStar || usage.names.has(name.toUpperCase()));
-    return { ...common, columns: columnsOfSchema(newest.rowType), capture: { hasSchema: true }, defaulted };
-  }
+  if (newest?.rowType !== undefined) return { ...common, columns: columnsOfSchema(newest.rowType), capture: { hasSchema: true } };
   const hasDocuments = events.some(({ members }) => members.get('after')?.[0] === QUOTE && isFromMongodb(members));
   const rowsIn = (field: string) => {
     const found = events.flatMap(({ members }) => members.get(field) ?? []);
@@ -189,7 +184,7 @@ function readSampledDocument(json: Uint8Array): Uint8Array[] {
 
 function columnsOfSchema({ fields }: StructType): SourceColumn[] {
   const supported = fields.filter(({ name, type }) => isSupported(type) && !RESERVED_NAMES.includes(name));
-  const typed = supported.map(({ name, type }) => withSpelling({ name, type: logicalTypeOf(type, () => {}).type }));
+  const typed = supported.map(({ name, type }) => withSpelling({ name, type: logicalTypeOf(type).type }));
   return inUpperCase(typed, RESERVED_NAMES).map((column) => ({
     ...column,
     role: 'value',
@@ -208,10 +203,9 @@ function describeKey({ format, columns }: Layout, { keys }: Sample): { format: F
   return { format: { name: 'JSON' }, fields: [...(membersOf(payload)?.keys() ?? [])] };
 }
 
-/** Returns the names of the key's columns, or undefined if the rows do not have the whole key with all its digits. */
+/** Returns the names of the key's columns, or undefined if the rows do not have the whole key. */
 function uniqueColumnsOf(keyFields: readonly string[], columns: readonly Column[]): string[] | undefined {
-  const isExact = ({ type }: Column) => !containsKind(type, 'TIME') && !containsKind(type, 'INTERVAL');
-  const names = keyFields.flatMap((field) => columns.find((column) => column.spelling === field && isExact(column))?.name ?? []);
+  const names = keyFields.flatMap((field) => columns.find((column) => column.spelling === field)?.name ?? []);
   return names.length > 0 && names.length === keyFields.length ? names : undefined;
 }
 
@@ -256,15 +250,8 @@ function markedType(type: ScalarType, sampled: readonly string[]): ScalarType {
   return hasNumbers ? { ...type, hasNumbers } : type;
 }
 
-function typeWarningOf(topic: string, { format, capture, fields, defaulted = [] }: SampledEvents): QueryWarning | undefined {
+function typeWarningOf(topic: string, { capture, fields }: SampledEvents): QueryWarning | undefined {
   const warning = (message: string): QueryWarning => ({ kind: 'ambiguous', message: `The change events of ${topic} ${message}` });
-  if (format.name === 'PROTOBUF')
-    return warning('are Protobuf, so most dates and times are plain numbers, and a null may be 0 or empty. Avro and JSON keep them.');
-  if (defaulted.length > 0)
-    return warning(
-      `may have the column's default instead of a NULL in ${defaulted.join(', ')}. ` +
-        'Set value.converter.replace.null.with.default=false in the connector, and take a new snapshot.',
-    );
   // Events without `source` are not from a connector, so their values are what their producer meant.
   if (capture.hasSchema || capture.hasDocuments || !fields.includes('source')) return undefined;
   return warning(

@@ -20,13 +20,11 @@ export class FieldNotes {
   readonly omitted: FieldNote[] = [];
   /** Fields that records turned out to have under a name that GROUP BY had already resolved as a SELECT alias. */
   readonly #hidden: FieldNote[] = [];
-  /** The columns of captured tables whose times have lost their digits beyond milliseconds. */
-  readonly #truncated: FieldNote[] = [];
   #hasTruncatingExpression = false;
 
-  /** Whether an expression or a column has dropped a time's digits beyond milliseconds. */
+  /** Whether an expression has dropped a time's digits beyond milliseconds. */
   get hasTruncatedTime(): boolean {
-    return this.#hasTruncatingExpression || this.#truncated.length > 0;
+    return this.#hasTruncatingExpression;
   }
 
   /**
@@ -54,7 +52,6 @@ export class FieldNotes {
         if (this.#hidden.length < MAX_OMITTED && guess?.aliases?.includes(path.toUpperCase())) add(this.#hidden, path);
         if (this.omitted.length < MAX_OMITTED) add(this.omitted, path.slice(0, MAX_PATH_CHARS));
       },
-      truncated: (path) => add(this.#truncated, path),
     };
   }
 
@@ -68,11 +65,6 @@ export class FieldNotes {
     const omitted = this.omitted.filter((note) => !has(this.#hidden, note));
     const warnings: QueryWarning[] = [];
     if (this.#hasTruncatingExpression && !ofPlan.some(({ message }) => message === TRUNCATED_TIME.message)) warnings.push(TRUNCATED_TIME);
-    if (this.#truncated.length > 0)
-      warnings.push({
-        kind: 'ambiguous',
-        message: `The query drops the digits beyond milliseconds in ${fieldListText(this.#truncated)}.`,
-      });
     if (this.#hidden.length > 0) {
       const advice = "Write the source before the name to group by the field, or the item's position to group by the alias.";
       warnings.push({

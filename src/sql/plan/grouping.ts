@@ -3,6 +3,7 @@
  * window, and the results of the aggregates.
  */
 import { WINDOW_BOUNDS } from '../catalog/source.ts';
+import { requireRules } from '../collations/checks.ts';
 import { SqlError } from '../errors.ts';
 import { check, checkCall } from '../expressions/check.ts';
 import type { Checked, CheckedCall, CheckedColumn, Dialect, Scope } from '../expressions/checked.ts';
@@ -35,6 +36,7 @@ export function checkKeys(expressions: readonly Expression[], scope: Scope, clau
     const key = check(expression, scope);
     if (containsKind(key.type, 'MAP') || containsKind(key.type, 'NULL'))
       throw new SqlError(`${clause} cannot make a key of the type ${typeText(key.type)}.`, expression);
+    requireRules(key.type, 'equality', expression);
     if (seen.has(idOf(key))) throw new SqlError(`${clause} has this expression twice.`, expression);
     seen.add(idOf(key));
     return key;

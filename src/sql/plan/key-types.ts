@@ -2,6 +2,7 @@
  * Prepares the keys of joins and groups, which are compared by their bytes. It converts keys with inferred types to a common type, and
  * rewrites equal values to one spelling.
  */
+import { hasSpellings } from '../collations/rules.ts';
 import { type Place, SqlError } from '../errors.ts';
 import { canonicalizerFor } from '../expressions/canonical.ts';
 import type { Checked } from '../expressions/checked.ts';
@@ -41,12 +42,14 @@ export function adaptKey(key: Checked, type: SqlType): Checked {
   return isSameType(key.type, type) ? key : { kind: 'coerce', type, args: [key] };
 }
 
-/** Wraps the key so that equal values of `type` get the same spelling, and thus the same bytes. @throws SqlError for an INTERVAL */
+/** Wraps the key so that equal values of `type` get the same spelling, and thus the same bytes. @throws SqlError if there is none */
 export function canonicalKey(key: Checked, place: Place, type = key.type): Checked {
   if (containsKind(type, 'INTERVAL'))
     throw new SqlError(
       "A streaming query cannot have an INTERVAL as a key, because '1 month' equals '30 days'. Use EXTRACT(EPOCH FROM …).",
       place,
     );
+  if (hasSpellings(key.type))
+    throw new SqlError('This key has equal values with different bytes. Use a materialized view, or write x::text COLLATE "C".', place);
   return canonicalizerFor(type) === undefined ? key : { kind: 'standard', operator: 'canonical', type, args: [key] };
 }

@@ -3,7 +3,7 @@ import type { Windowed } from '../../streams/state/keys.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
 import { type Identity, identityOf } from '../expressions/compare.ts';
 import { type Key, valuesOfKey } from '../topology/keys.ts';
-import { arrayOf, BIGINT, INTEGER, mapOf, type Row, type SqlType, STRING, structOf, type Value } from '../types.ts';
+import { arrayOf, BIGINT, heldTime, INTEGER, mapOf, type Row, type SqlType, STRING, structOf, type Value } from '../types.ts';
 
 /** Returns the identity function for GROUP BY and DISTINCT, where null equals null. It reads one leading value of the row per type. */
 export function tupleIdentityOf(types: readonly SqlType[]): (values: Row) => Identity {
@@ -20,8 +20,8 @@ export function tupleIdentityOf(types: readonly SqlType[]): (values: Row) => Ide
  * (null and NaN), and may modify the row.
  */
 export function matchIdentityOf(types: readonly SqlType[]): (values: Row) => Identity {
-  // Compares all strings as plain text, even those whose sampled values were times, because the other side may hold any text.
-  const identity = tupleIdentityOf(types.map((type) => (type.kind === 'STRING' ? STRING : type)));
+  // Compares strings whose sampled values were times as plain text, because the other side may hold any text.
+  const identity = tupleIdentityOf(types.map((type) => (heldTime(type) === undefined ? type : STRING)));
   return (values) => {
     for (let at = 0; at < types.length; at++) {
       const value = values[at];

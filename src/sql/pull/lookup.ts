@@ -3,6 +3,7 @@
  * with different keys, so it is planned once per shape, which is the statement's text without its literals.
  */
 import { firstColumnOf, lookupColumnsOf, type Source } from '../catalog/source.ts';
+import { rulesOf } from '../collations/rules.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { constantOf } from '../expressions/literals.ts';
 import type { StatementShape } from '../syntax/shape.ts';
@@ -69,8 +70,13 @@ function findLiteralStart(name: string, where: Expression | undefined): number {
   return -1;
 }
 
-function parseKeyLiteral(literal: string, { kind }: SqlType): Value | undefined {
-  if (literal.startsWith("'")) return kind === 'STRING' ? literal.slice(1, -1).replaceAll("''", "'") : undefined;
+function parseKeyLiteral(literal: string, type: SqlType): Value | undefined {
+  const { kind } = type;
+  if (literal.startsWith("'")) {
+    const text = literal.slice(1, -1).replaceAll("''", "'");
+    const { identity, literal: asWritten = String } = rulesOf(type);
+    return kind === 'STRING' && identity === undefined ? asWritten(text) : undefined;
+  }
   return literal !== '' && literal.length <= (SAFE_DIGITS[kind] ?? 0) ? Number(literal) : undefined;
 }
 

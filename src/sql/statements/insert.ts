@@ -27,7 +27,7 @@ export async function openInsert(
   if (source.window !== undefined) throw new SqlError(`${source.name} has windowed keys, so only a query can write to it.`, target);
   await requireOn(source, ['write'], context);
   await checkInsertTarget(source, context);
-  const encode = await openEncoder(source, context.topics.registry, context.signal);
+  const encode = await openEncoder(source, dialectOf(context).name, context.topics.registry, context.signal);
   const keyColumns = columnsIn(source, 'key');
   const recordOf: RecordMaker = (row, timestamp = Math.floor(context.host.wallMs())) => {
     const keys = row.slice(0, keyColumns.length);

@@ -10,7 +10,7 @@ import { FieldNotes } from '../guess/notes.ts';
 import { withLastingLookups } from '../plan/lookup-tables.ts';
 import { type PersistentQueryPlan, planPersistentQuery } from '../plan/query.ts';
 import { inheritFrom, stateLostBy } from '../plan/replacement.ts';
-import { hasNullGroups, kindOf, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { dialectOfPlan, hasNullGroups, kindOf, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
 import { withVersion } from '../plan/versions.ts';
 import { topicRetentionOf } from '../plan/windows.ts';
 import type { StatementOf } from '../syntax/tree.ts';
@@ -156,7 +156,7 @@ export async function startQuery(statement: PersistentStatement, context: Statem
   if (deadLetterTopic !== undefined) await topics.require('write', deadLetterTopic);
   if (statement.kind === 'createAs' && existing === undefined) await checkNewName(sink, context);
   const provision = async () => {
-    await openEncoder(sink, topics.registry, signal);
+    await openEncoder(sink, dialectOfPlan(plan), topics.registry, signal);
     if (missing !== undefined) await topics.create(missing);
     if (deadLetterTopic !== undefined)
       await topics.create({ name: deadLetterTopic, partitions: undefined, replicas: undefined, configs: {} });

@@ -102,8 +102,7 @@ function readAccesses(cursor: Cursor, primary: Expression, first: Token): Expres
       operand = { kind: 'field', operand, field: readSpelled(cursor, "a field's name"), ...cursor.since(first) };
     } else if (keyword === 'COLLATE' && cursor.peek(1).kind === 'quoted') {
       cursor.advance();
-      const collation = cursor.name();
-      if (collation.name !== 'C') throw new SqlError('The only collation is "C". To ignore letter case, use LOWER.', collation);
+      operand = { kind: 'collate', operand, collation: cursor.name().name, ...cursor.since(first) };
     } else return operand;
   }
 }

@@ -127,6 +127,7 @@ export type Expression =
         /** A chain of ANDs or of ORs is one node, however long it is. */
         | { readonly kind: 'and' | 'or'; readonly operands: readonly Expression[] }
         | { readonly kind: 'not' | 'isNull' | 'isTrue' | 'isFalse' | 'minus' | 'plus'; readonly operand: Expression }
+        | { readonly kind: 'collate'; readonly operand: Expression; readonly collation: string }
         | { readonly kind: 'between' | 'symmetric'; readonly operand: Expression; readonly low: Expression; readonly high: Expression }
         | { readonly kind: 'in'; readonly operand: Expression; readonly items: readonly Expression[] }
         | {

@@ -18,6 +18,7 @@ export function childrenOf(expression: Expression): readonly Expression[] {
     case 'isNull':
     case 'isTrue':
     case 'isFalse':
+    case 'collate':
     case 'minus':
     case 'plus':
     case 'cast':

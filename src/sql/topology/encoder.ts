@@ -3,9 +3,10 @@
 import { partitionForKey } from '../../client/index.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
 import { columnsIn, layoutOf, type Source } from '../catalog/source.ts';
+import { exactLayoutOf } from '../formats/exact-layout.ts';
 import { openWriter } from '../formats/index.ts';
 import type { Registry, Writer } from '../formats/layout.ts';
-import type { Row, Value } from '../types.ts';
+import type { DialectName, Row, Value } from '../types.ts';
 import { type Key, nullKeyIn, valuesOfKey, withWindow } from './keys.ts';
 import { markAsKeyError } from './records.ts';
 
@@ -27,6 +28,7 @@ const utf8 = new TextEncoder();
 /** Registers the source's schemas, and returns its encoder. For `report`, see {@link openWriter}. @throws SqlError */
 export async function openEncoder(
   source: Source,
+  dialect: DialectName,
   registry: Registry,
   signal: AbortSignal,
   report?: (error: Error) => void,
@@ -44,7 +46,10 @@ export async function openEncoder(
   // A stream without value columns writes an empty value, because null would be a tombstone.
   const emptyValue = () => (source.value.format.name === 'JSON' ? '{}' : '');
   const isKeyOnly = source.kind === 'STREAM' && columnsIn(source, 'value').length === 0;
-  const writeValue = isKeyOnly ? emptyValue : await openWriter(layoutOf(source, 'value'), registry, signal, report);
+  const layout = layoutOf(source, 'value');
+  const writeValue = isKeyOnly
+    ? emptyValue
+    : await openWriter(dialect === 'ksqldb' ? layout : exactLayoutOf(layout), registry, signal, report);
   const count = columnsIn(source, 'key').length;
   const { window } = source;
   return (key, row, partitions) => {

@@ -5,7 +5,7 @@ import { UnskippableError } from '../../streams/task/policy.ts';
 import type { Item } from '../../streams/topology/item.ts';
 import type { Output, Step as TaskStep } from '../../streams/topology/node.ts';
 import { columnsIn } from '../catalog/source.ts';
-import { kindOf, sourcesOf } from '../plan/steps.ts';
+import { dialectOfPlan, kindOf, sourcesOf } from '../plan/steps.ts';
 import type { Row, Value } from '../types.ts';
 import type { BuildContext } from './context.ts';
 import { openEncoder } from './encoder.ts';
@@ -29,7 +29,7 @@ export async function buildSink(
     return;
   }
   const { topic } = sink;
-  const encode = await openEncoder(sink, registry, signal, failures.report);
+  const encode = await openEncoder(sink, dialectOfPlan(plan), registry, signal, failures.report);
   const timeAt = sink.columns.findIndex(({ name }) => name === time?.column);
   const readTime = time && timeReaderOf(time);
   const keyCount = sink.window === undefined ? columnsIn(sink, 'key').length : 0;

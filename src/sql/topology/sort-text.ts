@@ -9,6 +9,7 @@
 import { hex } from '../../base/bytes.ts';
 import { type JsonNode, JsonNumber } from '../../base/json/tree.ts';
 import type { Decimal } from '../../values/decimal.ts';
+import { rulesOf } from '../collations/rules.ts';
 import { rankOfUnit } from '../expressions/code-points.ts';
 import { intervalLength } from '../expressions/intervals.ts';
 import { nanosecondsIn, parseIsoTime } from '../expressions/iso-times.ts';
@@ -34,6 +35,8 @@ export function sortTextOf(orderBy: readonly PlannedOrdering[]): (values: Row) =
 
 function digitWriterOf(type: SqlType): (value: never) => string {
   const ofText = (text: string) => textDigits(text, isCollated(type) ? rankOfUnit : undefined);
+  const { sortKey } = rulesOf(type);
+  if (sortKey !== undefined) return (text: string) => textDigits(sortKey(text));
   switch (type.kind) {
     case 'STRING':
       return type.holds === undefined ? ofText : timeDigits;

@@ -29,6 +29,28 @@ export function paramsOf({ proto: { options } }: DescField, registry: Registry):
   return meta?.params ?? {};
 }
 
+const CONNECT_NAME = 'connect.name';
+const CONNECT_PARAMETER = 'connect.parameters.';
+
+/**
+ * Returns the `params` that keep a scalar's name and parameters in Connect, which say that a number is a date, for example. Confluent's
+ * converter ignores them. Its own parameters are left out, because the field's declaration has what they say.
+ */
+export function connectParamsOf(name: string | undefined, parameters: Readonly<Record<string, string>>): Record<string, string> {
+  const kept = Object.entries(parameters).filter(([key]) => !key.startsWith('io.confluent.'));
+  const params = Object.fromEntries(kept.map(([key, value]) => [CONNECT_PARAMETER + key, value]));
+  return name === undefined ? params : { [CONNECT_NAME]: name, ...params };
+}
+
+/** The opposite of {@link connectParamsOf}. */
+export function connectNamesIn(params: Readonly<Record<string, string>>) {
+  const own = Object.entries(params).filter(([key]) => key.startsWith(CONNECT_PARAMETER));
+  return {
+    name: params[CONNECT_NAME],
+    parameters: Object.fromEntries(own.map(([key, value]) => [key.slice(CONNECT_PARAMETER.length), value])),
+  };
+}
+
 type MessageFields = Readonly<Record<string, unknown>>;
 
 /**

@@ -218,15 +218,20 @@ describe('Avro', () => {
 describe('Protobuf', () => {
   const SHAPES = proto(`enum Color { RED = 0; BLUE = 1; } message First {}
     message M { oneof choice { string s = 1; int32 n = 2; } Color color = 3; map<string, sint64> counts = 4; uint64 big = 5; }`);
-  const BODY = Uint8Array.of(2, 2, 16, 0, 24, 7, 34, 5, 10, 1, 97, 16, 1, 40, ...Array(9).fill(255), 1);
+  const BODY = Uint8Array.of(2, 2, 16, 0, 24, 7, 34, 5, 10, 1, 97, 16, 1, 40, 3);
 
   it('reads any message with its oneofs, enums and maps, and writes the same bytes', async () => {
     const { read, write } = await open('protobuf', {}, SHAPES);
     const { schema, value } = await read(frame(1, BODY));
-    expect(value).toEqual({ choice_0: { s: null, n: 0 }, color: 'UNKNOWN_ENUM_VALUE_Color_7', counts: new Map([['a', -1]]), big: -1 });
+    expect(value).toEqual({ choice_0: { s: null, n: 0 }, color: 'UNKNOWN_ENUM_VALUE_Color_7', counts: new Map([['a', -1]]), big: 3 });
     expect((await write(schema, value))?.subarray(6)).toEqual(Buffer.from(BODY.subarray(2)));
     const latest = await open('protobuf', { ...LATEST, 'latest.compatibility.strict': false }, SHAPES);
     expect(await latest.write(schema, value)).toEqual(Buffer.from(frame(1, BODY)));
+  });
+
+  it('refuses an unsigned number that would become negative', async () => {
+    const { read } = await open('protobuf', {}, SHAPES);
+    await expect(read(frame(1, Uint8Array.of(2, 2, 40, ...Array(9).fill(255), 1)))).rejects.toThrow('below 2^63');
   });
 
   it('flattens unions and reads enums as numbers', async () => {

@@ -240,7 +240,7 @@ test.each(
     (qty, 1) = (1, 2, 3) → a row of 2 values
     (qty, 1) IS NULL → A row can only be compared
     name & 1 → takes whole numbers
-    name COLLATE "de_DE" → The only collation
+    name COLLATE "de_DE" → There is no collation
     E'\xc3' → is no character`),
 )('refuses %s', async (expression, expected) => {
   await expect(answerOf(expression)).rejects.toThrow(expected);

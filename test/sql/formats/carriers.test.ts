@@ -1,7 +1,9 @@
 /** NUMERIC, INTERVAL, JSON and ISO times in the formats and in sorted stores. */
+
 import { expect, test, vi } from 'vitest';
 import { MemoryRegistry } from '../../../src/sql/cases/registry.ts';
 import { comparatorOf } from '../../../src/sql/expressions/compare.ts';
+import { exactLayoutOf } from '../../../src/sql/formats/exact-layout.ts';
 import { openWriter } from '../../../src/sql/formats/index.ts';
 import { columnAt } from '../../../src/sql/plan/fields.ts';
 import { sortTextOf } from '../../../src/sql/topology/sort-text.ts';
@@ -19,6 +21,7 @@ import {
   TIMESTAMP,
   type Value,
 } from '../../../src/sql/types.ts';
+import { Decimal } from '../../../src/values/decimal.ts';
 import { decimal, KEY, layoutOf, read, signal, write } from './layouts.ts';
 
 const LONG = decimal('9007199254740993');
@@ -51,7 +54,27 @@ test('a whole number that a schema would round is a null that is reported', asyn
   const report = vi.fn();
   const written = (await openWriter(layout, registry, signal, report))([1, LONG]);
   expect(await read(layout, written!, registry)).toEqual([1, null]);
-  expect(report.mock.calls).toMatchObject([[{ message: "$.B: the number does not fit the schema's DOUBLE." }]]);
+  expect(report.mock.calls).toMatchObject([[{ message: expect.stringContaining("$.B: the number does not fit the schema's DOUBLE.") }]]);
+});
+
+test.each(['AVRO', 'PROTOBUF', 'JSON_SR'] as const)(
+  "outside ksqlDB's dialect, %s keeps each number and each null, or fails",
+  async (format) => {
+    const layout = exactLayoutOf(layoutOf(format, { A: FRACTIONS, B: BIGINT }));
+    const registry = new MemoryRegistry();
+    const writeRow = await openWriter(layout, registry, signal);
+    const row = [Decimal.parse('12345678901234567.89')!, null];
+    expect(await read(layout, writeRow(row)!, registry)).toEqual(row);
+    expect(() => writeRow([1e-30, 0])).toThrow('Cast it');
+  },
+);
+
+test('Protobuf fails a null array, and a double fails a fraction that it would round', async () => {
+  const open = (layout: ReturnType<typeof layoutOf>) => openWriter(layout, new MemoryRegistry(), signal);
+  const writeArray = await open(exactLayoutOf(layoutOf('PROTOBUF', { A: { kind: 'ARRAY', element: BIGINT } })));
+  for (const array of [null, [null]]) expect(() => writeArray([array])).toThrow('cannot be null');
+  const writeDouble = await open(layoutOf('AVRO', { A: NUMERIC }));
+  expect(() => writeDouble([Decimal.parse('0.12345678901234567891')!])).toThrow('Cast it');
 });
 
 test('declared times read ISO text', async () => {

@@ -103,11 +103,12 @@ describe('Connect and SQL read the same value', () => {
   });
 
   test.each(Object.entries(CONVERTERS))('from random records that Connect writes as %s', async (format, name) => {
+    const keys = format === 'PROTOBUF' ? { 'optional.for.nullables': true } : {};
     const property = fc.property(samples({ isFlat: format === 'PROTOBUF' }, true), async ({ schema, value }) => {
       // The test of the differences has this case.
       fc.pre(format !== 'JSON_SR' || !JSON.stringify(schema).includes('"float"'));
       const registry = new MemoryRegistry();
-      const bytes = await (await configured(name, {}, { registry })).write(schema, value);
+      const bytes = await (await configured(name, keys, { registry })).write(schema, value);
       const { connect, sql } = await readWithBoth(format, registry, bytes!);
       expect(sql).toEqual(connect);
     });

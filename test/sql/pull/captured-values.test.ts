@@ -95,10 +95,15 @@ const TYPES: [column: Columns[string], given: unknown, kind: string, shown: stri
   [{ type: 'array', items: { ...decimal(1).schema, optional: true } }, [decimal(1).read('1.5'), null], 'ARRAY', '[1.5,null]'],
   [{ type: 'map', keys: { type: 'string' }, values: dateCodec('adaptive').schema }, new Map([['a', 1]]), 'MAP', '{"a":"1970-01-02"}'],
   ...(['adaptive', 'connect', 'isostring'] as const).map((mode) => [dateCodec(mode), '1969-12-31', 'DATE', '"1969-12-31"'] as never),
-  ...(['adaptive', 'connect', 'isostring', 'microseconds', 'nanoseconds'] as const).map(
-    (mode) => [timeCodec(mode, 3), '13:14:15.123', 'TIME', '"13:14:15.123"'] as never,
+  ...(['adaptive', 'connect'] as const).map((mode) => [timeCodec(mode, 3), '13:14:15.123', 'TIME', '"13:14:15.123"'] as never),
+  ...(['adaptive', 'isostring', 'microseconds', 'nanoseconds'] as const).map(
+    (mode) => [timeCodec(mode, 6), '13:14:15.123456', 'STRING', '"13:14:15.123456"'] as never,
   ),
-  [ZONED_TIME, '01:14:15+02', 'TIME', '"23:14:15"'],
+  [timeCodec('adaptive', 6), '24:00:00', 'STRING', '"24:00:00"'],
+  [logical('int64', 'time.MicroTime'), -3_020_399_000_000, 'STRING', '"-838:59:59"'],
+  [ZONED_TIME.schema, '01:14:15+02:00', 'STRING', '"01:14:15+02:00"'],
+  ['double', Number.NaN, 'DOUBLE', '"NaN"'],
+  [decimal(0), '18446744073709551615', 'NUMERIC', '18446744073709551615'],
   [timestampCodec('adaptive', 3), '1969-12-31 23:59:59.9', 'TIMESTAMP', '"1969-12-31T23:59:59.900"'],
   [timestampCodec('connect', 3), '1969-12-31 23:59:59.9', 'TIMESTAMP', '"1969-12-31T23:59:59.900"'],
   [timestampCodec('adaptive', 6), '1969-12-31 23:59:59.999999', 'STRING', '"1969-12-31T23:59:59.999999"'],
@@ -107,8 +112,9 @@ const TYPES: [column: Columns[string], given: unknown, kind: string, shown: stri
   [timestampCodec('nanoseconds', 6), STAMP, 'STRING', '"2024-02-29T13:14:15.123456000"'],
   [timestampCodec('isostring', 6), STAMP, 'STRING', '"2024-02-29T13:14:15.123456"'],
   [zonedTimestampCodec(6), STAMP, 'STRING', '"2024-02-29T13:14:15.123456Z"'],
-  [intervalCodec('numeric'), '1 day 00:00:01.5', 'INTERVAL', '"24:00:01.5"'],
-  [intervalCodec('string'), '-1 mons +2 days 00:00:01.5', 'INTERVAL', '"-1 mons +2 days 00:00:01.5"'],
+  [intervalCodec('numeric'), '1 day 00:00:01.5', 'STRING', '"24:00:01.5"'],
+  [intervalCodec('string'), '-1 mons +2 days 00:00:01.5', 'STRING', '"-1 mons +2 days 00:00:01.5"'],
+  [logical('string', 'time.Interval'), 'P178000000Y0M0DT0H0M-0.000001S', 'STRING', '"178000000 years -00:00:00.000001"'],
 ];
 
 test.each<[string, CaptureOptions]>([
@@ -127,12 +133,18 @@ test.each<[string, CaptureOptions]>([
   expect(rows[1]).toEqual([2, ...TYPES.map(() => null)]);
 });
 
-test('Protobuf keeps decimals, and a format that loses types has a warning', async () => {
+test('Protobuf keeps its types, and JSON without schemas has a warning', async () => {
   const world = new World();
-  const columns = { id: 'int32', a: decimal(2), b: decimalCodec('precise') } as const;
-  await (await capture(world, 'p', columns, { converter: 'protobuf' })).insert({ id: 1, a: '0.10', b: '0.2' });
+  const columns = { id: 'int32', a: decimal(2), b: decimalCodec('precise'), day: dateCodec('adaptive') } as const;
+  await (await capture(world, 'p', columns, { converter: 'protobuf' })).insert(
+    { id: 1, a: '0.10', b: '0.2', day: '2024-02-29' },
+    { id: 2 },
+  );
   await (await capture(world, 'j', columns, SCHEMALESS)).insert({ id: 1, a: '0.10', b: '0.2' });
-  expect(await answer(world, 'SELECT a + b FROM p')).toMatchObject({ text: '0.3', warnings: [expect.stringContaining('are Protobuf')] });
+  expect(await answer(world, 'SELECT a + b, day::text FROM p ORDER BY id')).toMatchObject({
+    text: '0.3 2024-02-29, null null',
+    warnings: [],
+  });
   expect(await answer(world, 'SELECT a FROM j')).toMatchObject({
     text: 'Cg==',
     warnings: [expect.stringContaining('schemas.enable=true')],
@@ -142,15 +154,9 @@ test('Protobuf keeps decimals, and a format that loses types has a warning', asy
   expect(await answer(world, 'SELECT a + b FROM j')).toMatchObject({ text: '0.3', warnings: [], failed: 1 });
 });
 
-test('a query is warned if a column that it reads may have a default instead of a null', async () => {
+test('a null stays null in a column that has a default', async () => {
   const world = new World();
-  const orders = await capture(world, 'o', { id: 'int32', status: { type: 'string', default: 'new' } });
-  await orders.insert({ id: 1, status: null });
-  const warning = expect.stringMatching(/NULL in status\. Set nullable\.defaults\.enabled=false/);
-  expect(await answer(world, 'SELECT status FROM o')).toMatchObject({ text: 'new', warnings: [warning] });
-  expect(await answer(world, 'SELECT id FROM o')).toMatchObject({ text: '1', warnings: [] });
-  // With that setting, the schema has no default, and a resync sends the row again.
-  await (await capture(world, 'o', { id: 'int32', status: 'string' })).change('r', { id: 1, status: null });
+  await (await capture(world, 'o', { id: 'int32', status: { type: 'string', default: 'new' } })).insert({ id: 1, status: null });
   expect(await answer(world, 'SELECT status FROM o')).toMatchObject({ text: 'null', warnings: [] });
 });
 
@@ -167,12 +173,12 @@ test('timestamps keep their microseconds, and decimals need no warning about gue
   const daily = "SELECT date_trunc('day', at), sum(total) / 2, round(max(total)) FROM t GROUP BY 1";
   expect(await answer(world, daily)).toEqual({ ...quiet, text: `${Date.UTC(2024, 1, 29)} 1.3 3` });
   expect((await answer(world, "SELECT at + INTERVAL '1 day' FROM t")).warnings).toEqual([expect.stringContaining('beyond milliseconds')]);
-  expect((await answer(world, 'SELECT clock FROM t')).warnings).toEqual([expect.stringMatching(/beyond milliseconds in .*clock/)]);
+  expect(await answer(world, "SELECT clock FROM t WHERE clock > TIME '10:00'")).toEqual({ ...quiet, text: '10:00:00.000001' });
 });
 
 test.each<[Columns[string], string]>([
   [dateCodec('adaptive'), 'infinity'],
-  [timeCodec('adaptive', 6), '24:00:00'],
+  [timeCodec('adaptive', 3), '24:00:00'],
   [timestampCodec('adaptive', 3), 'infinity'],
   [timestampCodec('adaptive', 6), '12345-06-07 08:09:10'],
   [zonedTimestampCodec(6), '0044-03-15 12:00:00 BC'],

@@ -2,8 +2,9 @@
 import { type DescEnum, type DescField, type DescMessage, type DescOneof, type Registry, ScalarType } from '@bufbuild/protobuf';
 import type { ReflectMessage } from '@bufbuild/protobuf/reflect';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
-import { isWrapper, logicalMessageOf, paramsOf, symbolFinder } from '../../../values/protobuf/confluent.ts';
-import { mapItems } from '../../../values/refusals.ts';
+import { connectNamesIn, isWrapper, logicalMessageOf, paramsOf, symbolFinder } from '../../../values/protobuf/confluent.ts';
+import { mapItems, refuse } from '../../../values/refusals.ts';
+import { isInteger } from '../../../values/scalars.ts';
 import { structReader } from '../../../values/structs.ts';
 import { int64Of, type Value as ModelValue } from '../../../values/types.ts';
 import type { Field, Schema, SchemaType, Value } from '../../api/record.ts';
@@ -118,7 +119,7 @@ export class FromMessage {
   #item(field: DescField): MappedType {
     if (field.enum !== undefined) return this.#enum(field.enum);
     const params = paramsOf(field, this.#registry);
-    if (field.message === undefined) return scalarOf(field.scalar, params);
+    if (field.message === undefined) return withConnectNames(scalarOf(field.scalar, params), params);
     const unwraps = this.#config['wrapper.for.nullables'] || this.#config['wrapper.for.raw.primitives'];
     if (unwraps && isWrapper(field.message)) return unwrapped(field.message);
     const logical = logicalMessageOf(field.message);
@@ -156,6 +157,11 @@ function structOf(name: string, members: readonly MappedField[]): MappedType<Ref
   };
 }
 
+function withConnectNames({ schema, convert }: MappedType, params: Readonly<Record<string, string>>): MappedType {
+  const { name, parameters } = connectNamesIn(params);
+  return { schema: withParameters({ ...schema, ...(name !== undefined && { name }) }, parameters), convert };
+}
+
 function unwrapped({ fields }: DescMessage): MappedType<ReflectMessage> {
   const [field] = fields;
   if (field?.fieldKind !== 'scalar') throw new UnsupportedSchema();
@@ -171,5 +177,9 @@ function scalarOf(scalar: ScalarType, params: Readonly<Record<string, string>>):
   const isInt32 = /^(?:s?int|sfixed)32$/.test(name);
   if (isInt32 && (narrow === 'int8' || narrow === 'int16')) return { schema: { type: narrow }, convert };
   const schema = withParameters({ type: isInt32 ? 'int32' : 'int64' }, name.startsWith('int') ? {} : { [TYPE]: name });
-  return { schema, convert: name.endsWith('32') ? convert : (value: bigint) => int64Of(BigInt.asIntN(64, BigInt(value))) };
+  return { schema, convert: name.endsWith('32') ? convert : signed64 };
+}
+
+function signed64(value: bigint): Value {
+  return isInteger(BigInt(value), 64) ? int64Of(BigInt(value)) : refuse('a number below 2^63, which is all that an int64 holds', value);
 }

@@ -95,13 +95,10 @@ function itemConverter(schema: Schema, field: DescField, config: ProtobufConfig)
   return field.enum === undefined ? scalarConverter(field.scalar) : enumConverter(field.enum);
 }
 
-/**
- * Returns the converter for a scalar field. Like Java, Connect holds a large unsigned 64-bit integer as a negative int64, so that is
- * converted back to unsigned. Other scalars pass unchanged, and the Protobuf library checks them.
- */
+/** Returns the converter for a scalar field. The Protobuf library checks that the value fits. */
 function scalarConverter(type: ScalarType | undefined): (value: Value) => unknown {
   if (type !== ScalarType.UINT64 && type !== ScalarType.FIXED64) return (value) => value;
-  return (value) => (isInteger(value, 64) ? BigInt.asUintN(64, BigInt(value)) : refuse('an int64', value));
+  return (value) => (isInteger(value, 64) ? BigInt(value) : refuse('an int64', value));
 }
 
 function enumConverter({ name, values }: DescEnum): (value: Value) => unknown {

@@ -1,6 +1,6 @@
 /** Turns one of Connect's schemas into a .proto file. Each message declares the types of its own fields. */
 import { quoted } from '../../../base/format-value.ts';
-import { LOGICAL_MESSAGES, WRAPPERS } from '../../../values/protobuf/confluent.ts';
+import { connectParamsOf, LOGICAL_MESSAGES, WRAPPERS } from '../../../values/protobuf/confluent.ts';
 import { DataError } from '../../api/errors.ts';
 import type { Field, Schema } from '../../api/record.ts';
 import { kindOf } from '../fit.ts';
@@ -144,7 +144,11 @@ function tagOf({ parameters }: Schema, scope: MessageScope): number {
 function optionsOf(schema: Schema): string {
   const { type, parameters = {} } = schema;
   const ofDecimal = kindOf(schema) === 'decimal' && { precision: parameters[PRECISION], scale: parameters['scale'] };
-  const given = Object.entries({ ...ofDecimal, 'connect.type': type === 'int8' || type === 'int16' ? type : undefined });
-  const params = given.flatMap(([key, value]) => (value === undefined ? [] : `{ key: "${key}", value: ${JSON.stringify(value)} }`));
+  const isPlainScalar = kindOf(schema) === type && type !== 'struct' && type !== 'map' && parameters[ENUM] === undefined;
+  const names = isPlainScalar && connectParamsOf(schema.name, parameters);
+  const given = Object.entries({ ...ofDecimal, 'connect.type': type === 'int8' || type === 'int16' ? type : undefined, ...names });
+  const params = given.flatMap(([key, value]) =>
+    value === undefined ? [] : `{ key: ${JSON.stringify(key)}, value: ${JSON.stringify(value)} }`,
+  );
   return params.length === 0 ? '' : ` [(confluent.field_meta) = { params: [${params.join(', ')}] }]`;
 }

@@ -1,4 +1,5 @@
 /** The type rules of PostgreSQL's conditions, which are true, false or null. The operands are checked already. */
+import { withCommonRules, withPatternRules } from '../../collations/checks.ts';
 import { type Place, SqlError } from '../../errors.ts';
 import type { ComparisonOperator, Quantified } from '../../syntax/tree.ts';
 import { arrayOf, BOOLEAN, INTEGER, type SqlType, STRING, TIMESTAMP, typeText } from '../../types.ts';
@@ -18,7 +19,7 @@ export function compared(parts: readonly Checked[], operator: string, place: Pla
   if (!isOrdered && areDateTexts(parts)) return [...parts];
   const known = parts.filter((part) => !isNull(part));
   const alike = comparable(isOrdered ? withOrderedNumbers(known, place) : known, place).map((arg) => withStandardTime(arg, place));
-  const args = withAllDigits(known, alike, place);
+  const args = withCommonRules(withAllDigits(known, alike, place), isOrdered ? 'order' : 'equality', place);
   const type = args[0]?.type ?? BOOLEAN;
   if (isOrdered && !isOrderable(type)) throw new SqlError(`${typeText(type)} has no order. Compare it with = or <>.`, place);
   let next = 0;
@@ -74,7 +75,12 @@ export function checkQuantified(node: Quantified, value: Checked, given: Checked
   const anyItem: Checked = { kind: 'column', type: array.type.element, index: 0 };
   const parts = [value, ...(array.kind === 'array' ? array.args : [anyItem])];
   const isLike = operator === 'like' || operator === 'ilike';
-  const args = isLike ? parts.map((part) => requireType(part, STRING, 'LIKE', node)) : compared(parts, operator, node);
+  const args = isLike
+    ? withPatternRules(
+        parts.map((part) => requireType(part, STRING, 'LIKE', node)),
+        node,
+      )
+    : compared(parts, operator, node);
   const [operand, ...items] = args as [Checked, ...Checked[]];
   if (array.kind === 'array' && operator === '=' && !isAll && items.length > 0) return predicate('in', args);
   // Strings that hold times are normally compared one by one, with their microseconds. That is not possible inside a computed array, so

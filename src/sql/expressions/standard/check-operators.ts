@@ -1,4 +1,5 @@
 /** The type rules of PostgreSQL's operators on texts, arrays, JSON and zones. Most are calls of its functions. */
+import { withCallRules } from '../../collations/checks.ts';
 import { type Place, SqlError } from '../../errors.ts';
 import type { OtherOperator } from '../../syntax/tree.ts';
 import { containsKind, INTEGER, isGuessedJson, JSON_TYPE, type SqlType, STRING, typeText } from '../../types.ts';
@@ -17,7 +18,7 @@ import { withTypedLiterals } from './untyped.ts';
 const MAX_PATH_STEPS = 100;
 
 export function checkOperator(operator: OtherOperator, left: Checked, right: Checked, dialect: Dialect, place: Place): Checked {
-  const call = (name: string, ...args: Checked[]) => guarded(standardCall(name, args, dialect, place));
+  const call = (name: string, ...args: Checked[]) => guarded(withCallRules(standardCall(name, args, dialect, place), dialect, place));
   switch (operator) {
     case '~':
     case '~*':

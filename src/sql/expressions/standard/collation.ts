@@ -1,4 +1,5 @@
 /** Marks the values that PostgreSQL's dialect orders, so that they follow its collation "C" instead of Java's order. */
+import { requireRules } from '../../collations/checks.ts';
 import { heldTime, isCollated, type SqlType } from '../../types.ts';
 import type { Checked, CheckedCall, Dialect } from '../checked.ts';
 import { SORTED_APART } from '../code-points.ts';
@@ -19,14 +20,19 @@ function collatedType(type: SqlType): SqlType | undefined {
   return heldTime(type) ? undefined : { ...type, collation: 'C' };
 }
 
+/** @throws SqlError for a captured text whose order SQL does not have */
 export function collated(checked: Checked, dialect: Dialect): Checked {
+  requireRules(checked.type, 'order');
   const type = dialect.name === 'postgresql' && !dialect.keepsJavaOrder ? collatedType(checked.type) : undefined;
   return type === undefined ? checked : retyped(checked, type);
 }
 
-/** Removes the collation "C" that {@link collated} attached to an expression's type. */
+/** Removes what {@link collated} and COLLATE have attached to an expression's type. */
 export function uncollated(checked: Checked): Checked {
-  return checked.kind === 'standard' && isCollated(checked.type) ? (checked.args[0] as Checked) : checked;
+  if (checked.kind !== 'standard' || checked.operator !== 'value') return checked;
+  const operand = checked.args[0] as Checked;
+  const isRecollated = checked.type.kind === 'STRING' && checked.type.native !== undefined && operand.type.kind === 'STRING';
+  return isCollated(checked.type) || isRecollated ? uncollated(operand) : checked;
 }
 
 /**

@@ -1,6 +1,7 @@
 /** Compiles PostgreSQL's conditions, which have three values (true, false and null), to closures. */
 import { toLatin1 } from '../../../values/scalars.ts';
-import type { Row, SqlType, Value } from '../../types.ts';
+import { rulesOf } from '../../collations/rules.ts';
+import { heldTime, type Row, type SqlType, type Value } from '../../types.ts';
 import type { Checked, Comparison, Evaluate } from '../checked.ts';
 import { comparatorOf, identityOf } from '../compare.ts';
 import { testOf } from '../compile-conditions.ts';
@@ -20,15 +21,18 @@ export function standardTestOf(operator: Comparison, type: SqlType): ValueTest {
 }
 
 /** Returns the test for LIKE or ILIKE, which caches the last compiled pattern. An empty `escapeChar` means that there is none. */
-export function likeTestOf(operator: 'like' | 'ilike', escapeChar: string, onRetries: OnRetries | undefined): ValueTest {
+export function likeTestOf(operator: 'like' | 'ilike', type: SqlType, escapeChar: string, onRetries: OnRetries | undefined): ValueTest {
   // ILIKE lowercases both sides, and also maps the Greek final sigma (ς) to σ. `toLowerCase` uses ς at the end of a word, and a word may
   // end at different places in the pattern and in the text.
-  const fold = operator === 'like' ? (text: Value) => text as string : (text: Value) => (text as string).toLowerCase().replaceAll('ς', 'σ');
+  const lower =
+    operator === 'like' ? (text: Value) => text as string : (text: Value) => (text as string).toLowerCase().replaceAll('ς', 'σ');
+  const own = rulesOf(type).fold;
+  const fold = own === undefined ? lower : (text: Value) => own(lower(text));
   let known: Value = '';
   let matches = compileLikePattern('', undefined);
   return (text, pattern) => {
     if (pattern !== known) {
-      matches = compileLikePattern(fold(pattern), escapeChar || undefined, onRetries);
+      matches = compileLikePattern(fold(pattern), fold(escapeChar) || undefined, onRetries);
       known = pattern;
     }
     return matches(fold(text));
@@ -71,7 +75,7 @@ export function compileStandardBetween(isSymmetric: boolean, type: SqlType, part
 export function compileStandardIn(args: readonly Checked[], parts: readonly Evaluate[]): Evaluate {
   const [{ type }, ...items] = args as [Checked, ...Checked[]];
   const operand = parts[0] as Evaluate;
-  const keyOf = type.kind === 'DOUBLE' || type.kind === 'STRING' ? (value: Value) => value : identityOf(type);
+  const keyOf = type.kind === 'DOUBLE' || heldTime(type) ? (value: Value) => value : identityOf(type);
   const constants = new Set(items.filter(({ kind }) => kind === 'literal').map((item) => keyOf(constantOf(item) ?? null)));
   const others = parts.filter((_, at) => at > 0 && args[at]?.kind !== 'literal');
   const isEqual = standardTestOf('=', type);
@@ -89,7 +93,9 @@ export function compileQuantified(isAny: boolean, args: readonly Checked[], part
   const [operand, array] = parts as [Evaluate, Evaluate];
   const operator = stringOf(args[2] as Checked) as Comparison | 'like' | 'ilike';
   const isLike = operator === 'like' || operator === 'ilike';
-  const test = isLike ? likeTestOf(operator, '\\', onRetries) : standardTestOf(operator, (args[0] as Checked).type);
+  const test = isLike
+    ? likeTestOf(operator, (args[0] as Checked).type, '\\', onRetries)
+    : standardTestOf(operator, (args[0] as Checked).type);
   return (row) => {
     const value = operand(row);
     const items = array(row) as Value[] | null;

@@ -2,6 +2,7 @@
 
 import { must } from '../../../base/assert.ts';
 import { type JsonNode, printJson } from '../../../base/json/tree.ts';
+import { exactInterval, exactTime } from '../../collations/durations.ts';
 import { RowError, SqlError } from '../../errors.ts';
 import type { SqlType, Value } from '../../types.ts';
 import { concatenate } from '../arithmetic.ts';
@@ -33,6 +34,8 @@ export function compileStandard(node: CheckedStandard, parts: readonly Evaluate[
   switch (operator) {
     case 'value':
       return first;
+    case 'exact':
+      return strict((node.type.kind === 'TIME' ? exactTime : exactInterval) as (value: Value) => Value, parts);
     case 'canonical':
       return strict(canonicalizerFor(node.type) as (value: Value) => Value, parts);
     case 'isTrue':
@@ -54,7 +57,7 @@ export function compileStandard(node: CheckedStandard, parts: readonly Evaluate[
       return compileRows(args, parts);
     case 'like':
     case 'ilike':
-      return strict(likeTestOf(operator, stringOf(args[2] as Checked) as string, onRetries), parts.slice(0, 2));
+      return strict(likeTestOf(operator, (args[0] as Checked).type, stringOf(args[2] as Checked) as string, onRetries), parts.slice(0, 2));
     default:
       return strict(operatorBody(node) as (...values: Value[]) => Value, parts);
   }

@@ -120,9 +120,8 @@ export class CapturedColumns {
   }
 
   #conversion(stored: StoredType, column: NeededColumn): Convert {
-    const onTruncated = () => this.#guessing.listener?.truncated(column.spelling);
-    const { type, convert } = logicalTypeOf(stored, onTruncated);
-    const retype = retyping(type, column.type, onTruncated);
+    const { type, convert } = logicalTypeOf(stored);
+    const retype = retyping(type, column.type);
     return (value) => {
       if (isPlaceholder(value)) return this.#unavailable(column);
       try {

@@ -1,10 +1,9 @@
 /** Tells Debezium's change events from other records. */
-import type { JsonNode } from '../../../base/json/tree.ts';
 import type { StructType } from '../../types.ts';
 import type { StoredType } from '../codec.ts';
 import { membersOf } from '../connect/envelope.ts';
+import { withUnknownCollations } from '../connect/native-texts.ts';
 import { OPEN_OBJECT } from '../json-input.ts';
-import { parseDocument } from '../json-text.ts';
 import { lenientText } from '../scalars.ts';
 import { isFromMongodb } from './documents.ts';
 
@@ -26,7 +25,10 @@ export function isChangeEvent(operation: unknown, hasRow: boolean): boolean {
 export function rowTypeOf(event: StoredType): StructType | undefined {
   const typeOf = (field: string) => (event.kind === 'STRUCT' ? event.fields.find(({ name }) => name === field)?.type : undefined);
   const after = typeOf('after');
-  return typeOf('op')?.kind === 'STRING' && after?.kind === 'STRUCT' ? after : undefined;
+  if (typeOf('op')?.kind !== 'STRING' || after?.kind !== 'STRUCT') return undefined;
+  const source = typeOf('source');
+  const isFromMysql = source?.kind === 'STRUCT' && source.fields.some(({ name }) => name === 'server_id');
+  return isFromMysql ? withUnknownCollations(after) : after;
 }
 
 /** Returns the JSON of each member of a change event, or undefined if the JSON is something else. */
@@ -37,16 +39,4 @@ export function eventMembersOf(json: Uint8Array): ReadonlyMap<string, Uint8Array
   // One of MongoDB's updates may have no document, and is a change event nonetheless.
   const hasRow = members.get('after')?.[0] === OPEN_OBJECT || isFromMongodb(members);
   return isChangeEvent(JSON.parse(lenientText(operation)), hasRow) ? members : undefined;
-}
-
-/** Returns the columns that may be null and have a default. `envelope` is a change event with Connect's JSON schema. */
-export function findNullableDefaults(envelope: Uint8Array): string[] {
-  const fieldsOf = (schema: JsonNode | undefined) => {
-    const fields = schema instanceof Map ? schema.get('fields') : undefined;
-    return Array.isArray(fields) ? fields.filter((field) => field instanceof Map) : [];
-  };
-  const schema = membersOf(envelope)?.get('schema');
-  const after = fieldsOf(schema && parseDocument(lenientText(schema))).find((field) => field.get('field') === 'after');
-  const defaulted = fieldsOf(after).filter((column) => column.get('optional') === true && (column.get('default') ?? null) !== null);
-  return defaulted.map((column) => String(column.get('field')));
 }

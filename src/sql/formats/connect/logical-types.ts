@@ -3,8 +3,10 @@ import { DAY_MS, modulo } from '../../../java/calendar.ts';
 import { floatText } from '../../../java/numbers.ts';
 import type { Decimal } from '../../../values/decimal.ts';
 import { decimalOfBytes } from '../../../values/refusals.ts';
-import { parseInterval } from '../../expressions/intervals.ts';
-import { nanosecondsIn, parseIsoTime } from '../../expressions/iso-times.ts';
+import { durationTypeOf } from '../../collations/duration-checks.ts';
+import { clockText, intervalTextOfIso } from '../../collations/durations.ts';
+import { rulesOf } from '../../collations/rules.ts';
+import { parseIsoTime } from '../../expressions/iso-times.ts';
 import { parseJsonValue } from '../../expressions/json-values.ts';
 import { numericOf } from '../../expressions/numerics.ts';
 import {
@@ -12,7 +14,7 @@ import {
   BYTES,
   DATE,
   DOUBLE,
-  INTERVAL,
+  heldTime,
   ISO_TIMESTAMP,
   JSON_TYPE,
   LOCAL_TIMESTAMP,
@@ -40,12 +42,8 @@ export interface LogicalType {
   readonly convert: Convert;
 }
 
-/** Is called when a value loses the digits beyond its milliseconds. */
-export type TruncationListener = () => void;
-
 /** A value of a 64-bit integer type. */
 type Count = number | bigint;
-type LogicalTypeFactory = (onTruncated: TruncationListener) => LogicalType;
 
 const MICROS_PER_MS = 1_000;
 const NANOS_PER_MS = 1_000_000;
@@ -56,42 +54,56 @@ const FIRST_ISO_MS = -62_135_596_800_000;
 const LAST_ISO_MS = 253_402_300_799_999;
 const LOCAL_ISO_TIMESTAMP: SqlType = { kind: 'STRING', holds: 'TIMESTAMP', isLocal: true };
 
+const TIME_TEXT: SqlType = { kind: 'STRING', native: { type: 'time' } };
+const INTERVAL_TEXT: SqlType = { kind: 'STRING', native: { type: 'interval' } };
+const MILLISECOND_TIME: LogicalType = { type: TIME, convert: (ms) => inRange(TIME, ms as Count) ?? unfit(TIME, ms) };
+
 /**
- * Debezium's logical types that are stored as integers, by their names after `io.debezium.`. SQL's TIMESTAMP has only milliseconds. So a
- * finer timestamp becomes a text that is marked as a time, which compares, sorts and groups with all its digits.
+ * Debezium's logical types that are stored as integers, by their names after `io.debezium.`. SQL's own times have only milliseconds. So a
+ * finer one becomes a text that is marked as a time, which compares, sorts and groups with all its digits.
  */
-const OF_COUNTS = new Map<string, LogicalTypeFactory>([
-  ['time.Date', () => ({ type: DATE, convert: checkDate })],
-  ['time.Time', (onTruncated) => timeOfCount(1, onTruncated)],
-  ['time.MicroTime', (onTruncated) => timeOfCount(MICROS_PER_MS, onTruncated)],
-  ['time.NanoTime', (onTruncated) => timeOfCount(NANOS_PER_MS, onTruncated)],
-  ['time.Timestamp', () => ({ type: LOCAL_TIMESTAMP, convert: checkTimestamp })],
-  ['time.MicroTimestamp', () => timestampOfCount(MICROS_PER_MS)],
-  ['time.NanoTimestamp', () => timestampOfCount(NANOS_PER_MS)],
-  ['time.MicroDuration', (onTruncated) => intervalOfCount(MICROS_PER_MS, onTruncated)],
-  ['time.NanoDuration', (onTruncated) => intervalOfCount(NANOS_PER_MS, onTruncated)],
+const OF_COUNTS = new Map<string, LogicalType>([
+  ['time.Date', { type: DATE, convert: checkDate }],
+  ['time.Time', MILLISECOND_TIME],
+  ['time.MicroTime', clockOfCount(TIME_TEXT, MICROS_PER_MS)],
+  ['time.NanoTime', clockOfCount(TIME_TEXT, NANOS_PER_MS)],
+  ['time.Timestamp', { type: LOCAL_TIMESTAMP, convert: checkTimestamp }],
+  ['time.MicroTimestamp', timestampOfCount(MICROS_PER_MS)],
+  ['time.NanoTimestamp', timestampOfCount(NANOS_PER_MS)],
+  ['time.MicroDuration', clockOfCount(INTERVAL_TEXT, MICROS_PER_MS)],
+  ['time.NanoDuration', clockOfCount(INTERVAL_TEXT, NANOS_PER_MS)],
 ]);
 
-/** Debezium's logical types that are stored as strings. Those that are missing here, such as UUIDs and enums, stay strings. */
-const OF_TEXTS = new Map<string, LogicalTypeFactory>([
-  ['time.IsoDate', () => fromText(DATE, parseIsoDate)],
-  ['time.IsoTime', timeOfText],
-  ['time.ZonedTime', timeOfText],
-  ['time.IsoTimestamp', () => fromText(LOCAL_ISO_TIMESTAMP, (text) => checkedTimestampText(text.replace(/Z$/, '')))],
-  ['time.ZonedTimestamp', () => fromText(ISO_TIMESTAMP, checkedTimestampText)],
-  ['time.Interval', intervalOfText],
-  ['data.Json', () => fromText(JSON_TYPE, parseJsonValue)],
+/** Debezium's logical types that are stored as strings. Those that are missing here, such as UUIDs and enums, keep their text. */
+const OF_TEXTS = new Map<string, LogicalType>([
+  ['time.IsoDate', fromText(DATE, parseIsoDate)],
+  ['time.IsoTime', fromText(TIME_TEXT, (text) => rulesOf(TIME_TEXT).literal?.(text.replace(/Z$/, '')))],
+  ['time.ZonedTime', { type: { kind: 'STRING', native: { type: 'timetz' } }, convert: same }],
+  ['time.IsoTimestamp', fromText(LOCAL_ISO_TIMESTAMP, (text) => checkedTimestampText(text.replace(/Z$/, '')))],
+  ['time.ZonedTimestamp', fromText(ISO_TIMESTAMP, checkedTimestampText)],
+  ['time.Interval', fromText(INTERVAL_TEXT, intervalTextOfIso)],
+  ['data.Json', fromText(JSON_TYPE, parseJsonValue)],
 ]);
+
+/** Whether a value of this type, and not only a part of it, means something else than its JSON does without the schema. */
+export function needsSchema(stored: StoredType): boolean {
+  if (stored.kind === 'STRUCT') return isVariableScaleDecimal(stored);
+  if (stored.kind === 'STRING' && stored.native !== undefined) return true;
+  return namedTypeOf(stored) !== undefined || ['DECIMAL', 'DOUBLE', 'BYTES', 'DATE', 'TIME', 'TIMESTAMP'].includes(stored.kind);
+}
+
+function namedTypeOf(stored: StoredType): LogicalType | undefined {
+  const types = isWhole(stored) ? OF_COUNTS : stored.kind === 'STRING' ? OF_TEXTS : undefined;
+  return types?.get(stored.logicalName?.replace(/^io\.debezium\./, '') ?? '');
+}
 
 /** Returns the meaning of a stored type. The conversion passes null through. Field names are folded as in any undeclared topic. */
-export function logicalTypeOf(stored: StoredType, onTruncated: TruncationListener): LogicalType {
-  const factories = isWhole(stored) ? OF_COUNTS : stored.kind === 'STRING' ? OF_TEXTS : undefined;
-  const factory = factories?.get(stored.logicalName?.replace(/^io\.debezium\./, '') ?? '');
-  const { type, convert } = factory?.(onTruncated) ?? logicalTypeByKind(stored, onTruncated);
+export function logicalTypeOf(stored: StoredType): LogicalType {
+  const { type, convert } = namedTypeOf(stored) ?? logicalTypeByKind(stored);
   return { type, convert: orNull(convert) };
 }
 
-function logicalTypeByKind(stored: StoredType, onTruncated: TruncationListener): LogicalType {
+function logicalTypeByKind(stored: StoredType): LogicalType {
   switch (stored.kind) {
     // A NUMERIC has no fixed scale, so a column stays exact when its table changes the scale.
     case 'DECIMAL':
@@ -101,30 +113,30 @@ function logicalTypeByKind(stored: StoredType, onTruncated: TruncationListener):
     case 'DATE':
       return { type: DATE, convert: checkDate };
     case 'TIME':
-      return timeOfCount(1, onTruncated);
+      return MILLISECOND_TIME;
     case 'TIMESTAMP':
       return { type: TIMESTAMP, convert: checkTimestamp };
+    case 'STRING':
+      return { type: stored.native === undefined ? STRING : { kind: 'STRING', native: stored.native }, convert: same };
     case 'BYTES':
       return { type: BYTES, convert: (value) => (value === ABSENT_BYTES ? null : value) };
     case 'ARRAY': {
-      const element = logicalTypeOf(stored.element, onTruncated);
+      const element = logicalTypeOf(stored.element);
       return { type: arrayOf(element.type), convert: eachItem(element.convert) };
     }
     case 'MAP': {
-      const item = logicalTypeOf(stored.value, onTruncated);
+      const item = logicalTypeOf(stored.value);
       return { type: mapOf(STRING, item.type), convert: eachEntry(stored.key.kind === 'STRING' ? same : String, item.convert) };
     }
     case 'STRUCT':
-      return isVariableScaleDecimal(stored) ? { type: NUMERIC, convert: variableScaleDecimal } : logicalStruct(stored, onTruncated);
+      return isVariableScaleDecimal(stored) ? { type: NUMERIC, convert: variableScaleDecimal } : logicalStruct(stored);
     default:
       return { type: { kind: stored.kind }, convert: same };
   }
 }
 
-function logicalStruct(stored: StructType, onTruncated: TruncationListener): LogicalType {
-  const members = stored.fields
-    .filter(({ type }) => isSupported(type))
-    .map(({ name, type }) => ({ name, ...logicalTypeOf(type, onTruncated) }));
+function logicalStruct(stored: StructType): LogicalType {
+  const members = stored.fields.filter(({ type }) => isSupported(type)).map(({ name, type }) => ({ name, ...logicalTypeOf(type) }));
   const spelled = members.map(({ name, type }) => withSpelling({ name, type }));
   const fields = inUpperCase(spelled, []);
   const getters = members.map(
@@ -170,18 +182,9 @@ function splitCount(count: Count, unitsPerMs: number): { readonly ms: number; re
   return { ms: Number((count - BigInt(rest)) / BigInt(unitsPerMs)), rest };
 }
 
-function truncatedMs(count: Value, unitsPerMs: number, onTruncated: TruncationListener): number {
-  const { ms, rest } = splitCount(count as Count, unitsPerMs);
-  if (rest !== 0) onTruncated();
-  return ms;
-}
-
-function timeOfCount(unitsPerMs: number, onTruncated: TruncationListener): LogicalType {
-  return { type: TIME, convert: (count) => inRange(TIME, truncatedMs(count, unitsPerMs, onTruncated)) ?? unfit(TIME, count) };
-}
-
-function intervalOfCount(unitsPerMs: number, onTruncated: TruncationListener): LogicalType {
-  return { type: INTERVAL, convert: (count) => ({ months: 0, days: 0, ms: truncatedMs(count, unitsPerMs, onTruncated) }) };
+function clockOfCount(type: SqlType, unitsPerMs: number): LogicalType {
+  const nanosPerUnit = BigInt(NANOS_PER_MS / unitsPerMs);
+  return { type, convert: (count) => clockText(BigInt(count as Count) * nanosPerUnit) };
 }
 
 function timestampOfCount(unitsPerMs: number): LogicalType {
@@ -201,7 +204,7 @@ export function localTimestampText(ms: number): string {
 }
 
 function fromText(type: SqlType, parse: (text: string) => Value | undefined): LogicalType {
-  const shown = type.kind === 'STRING' ? TIMESTAMP : type;
+  const shown = durationTypeOf(type) ?? heldTime(type) ?? type;
   return { type, convert: (text) => parse(text as string) ?? unfit(shown, text) };
 }
 
@@ -213,21 +216,4 @@ function checkedTimestampText(text: string): string | undefined {
 function parseIsoDate(text: string): number | undefined {
   const ms = parseIsoTime(text.replace(/Z$/, ''));
   return ms === undefined ? undefined : Math.floor(ms / DAY_MS);
-}
-
-/** The type of a time of day with a zone, which becomes the time in UTC. */
-function timeOfText(onTruncated: TruncationListener): LogicalType {
-  return fromText(TIME, (text) => {
-    const ms = parseIsoTime(`1970-01-01T${text}`);
-    if (ms === undefined || text.startsWith('24')) return undefined;
-    if (nanosecondsIn(text) > 0) onTruncated();
-    return modulo(ms, DAY_MS);
-  });
-}
-
-function intervalOfText(onTruncated: TruncationListener): LogicalType {
-  return fromText(INTERVAL, (text) => {
-    if (nanosecondsIn(text) > 0) onTruncated();
-    return parseInterval(text);
-  });
 }

@@ -5,6 +5,7 @@
 import { type JsonNode, JsonNumber } from '../../../base/json/tree.ts';
 import { within } from '../../../schema/mismatch.ts';
 import { mapItems } from '../../../values/refusals.ts';
+import { durationTypeOf } from '../../collations/duration-checks.ts';
 import { numericText } from '../../expressions/numerics.ts';
 import { heldTime, type Numeric, type SqlType, type StructType } from '../../types.ts';
 import { fieldFinder, type StoredType } from '../codec.ts';
@@ -40,10 +41,17 @@ export function withDeclaredPayloads(read: Reader['read'], layout: Layout): Read
   });
 }
 
-/** Wraps the reader of columns that were guessed from a sample without envelopes, such as that of an empty topic. */
-export function withGuessedPayloads(read: Reader['read'], layout: Layout): Reader['read'] {
-  const namesEnvelope = layout.columns.some(({ name }) => ENVELOPE_NAMES.includes(name.toUpperCase()));
-  return namesEnvelope ? read : withPayloads(read, layout, () => read);
+/**
+ * Returns the reader for guessed columns. `readerOf` returns the reader of records that have a schema, or that have none if it gets
+ * undefined. A plan whose columns were guessed from envelopes without their schemas goes on reading them in that way.
+ */
+export function guessedPayloadReader(layout: Layout, readerOf: (layout: Layout, stored?: StoredType) => Reader['read']): Reader['read'] {
+  const { format, columns } = layout;
+  const read = readerOf(layout);
+  const namesEnvelope = columns.some(({ name }) => ENVELOPE_NAMES.includes(name.toUpperCase()));
+  if (format.hasEnvelope ? !format.usesSchemas : namesEnvelope) return read;
+  const bare: Layout = { ...layout, format: { name: 'JSON' } };
+  return withPayloads(read, bare, (stored) => readerOf(bare, stored));
 }
 
 /** `payloadReaderOf` returns the reader for the payloads of a schema, or undefined if `read` is to get the whole envelope. */
@@ -111,17 +119,17 @@ function structRewriteOf(stored: StructType, declared: StructType): Rewrite | un
 }
 
 function scalarRewriteOf(stored: StoredType, declared: SqlType): Rewrite | undefined {
-  // Whoever declares a TIME or a TIMESTAMP asks for milliseconds.
-  const ignoreTruncation = () => {};
-  const { type, convert } = logicalTypeOf(stored, ignoreTruncation);
+  const { type, convert } = logicalTypeOf(stored);
   const isDecimal = type.kind === 'NUMERIC' && READS_DECIMALS.includes(declared.kind);
-  const isTime = TIME_KINDS.includes((heldTime(type) ?? type).kind) && TIME_KINDS.includes(declared.kind);
+  const isTime = TIME_KINDS.includes((heldTime(type) ?? durationTypeOf(type) ?? type).kind) && TIME_KINDS.includes(declared.kind);
   if (!isDecimal && !isTime) return undefined;
   const read = jsonReaderOf(stored, payloadStyle);
-  const retype = isTime ? retyping(type, declared, ignoreTruncation) : undefined;
+  const retype = isTime ? retyping(type, declared) : undefined;
   return (json) => {
     if (json === null) return null;
     const value = convert(read(json));
-    return new JsonNumber(numericText((retype?.(value) ?? value) as Numeric));
+    // Whoever declares a TIME or a TIMESTAMP asks for milliseconds.
+    const coarse = typeof value === 'string' ? value.replace(/(?<=\.\d{3})\d+/, '') : value;
+    return new JsonNumber(numericText((retype?.(coarse) ?? coarse) as Numeric));
   };
 }

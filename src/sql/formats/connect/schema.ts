@@ -5,6 +5,7 @@ import { arrayOf, BIGINT, BOOLEAN, BYTES, DOUBLE, decimalOf, INTEGER, JSON_TYPE,
 import { CONNECT_NAMES, type StoredType } from '../codec.ts';
 import { storedStyle } from '../json-forms.ts';
 import { exactStyle, type JsonReader } from '../json-text.ts';
+import { withConnectNames } from './native-texts.ts';
 
 const SCALARS = new Map<JsonNode | undefined, StoredType>([
   ['boolean', BOOLEAN],
@@ -24,10 +25,10 @@ export function storedTypeOf(schema: JsonNode | undefined): StoredType | undefin
   if (!(schema instanceof Map)) return undefined;
   const type = physicalTypeOf(schema);
   const name = schema.get('name');
-  if (type === undefined || typeof name !== 'string') return type;
+  if (type === undefined) return undefined;
   if (name === CONNECT_NAMES.DECIMAL) return decimalTypeOf(schema);
   const kind = TIME_KINDS.find((each) => CONNECT_NAMES[each] === name);
-  return kind === undefined ? { ...type, logicalName: name } : { kind };
+  return kind === undefined ? withConnectNames(type, name, schema.get('parameters')) : { kind };
 }
 
 /** The style for reading a payload as its stored type. A decimal may be base64 or a number, and no integer is truncated. */

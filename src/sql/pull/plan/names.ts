@@ -94,6 +94,6 @@ export class InnerScope extends FieldScope {
 
 /** Returns the name that PostgreSQL gives an item of SELECT without an alias. */
 export function standardNameOf(node: Expression): string | undefined {
-  if (node.kind === 'cast' || node.kind === 'subscript') return standardNameOf(node.operand);
+  if (node.kind === 'cast' || node.kind === 'subscript' || node.kind === 'collate') return standardNameOf(node.operand);
   return node.kind === 'column' || node.kind === 'call' ? node.name : node.kind === 'field' ? node.field.name : undefined;
 }

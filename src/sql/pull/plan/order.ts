@@ -1,5 +1,6 @@
 /** Plans DISTINCT, DISTINCT ON, ORDER BY and LIMIT. */
 
+import { requireRules } from '../../collations/checks.ts';
 import { SqlError } from '../../errors.ts';
 import { check } from '../../expressions/check.ts';
 import type { Checked, Scope } from '../../expressions/checked.ts';
@@ -29,13 +30,17 @@ export interface CheckedOrder {
 
 /** @throws SqlError */
 export function checkOrder(query: Query, items: readonly NamedItem[], scope: Scope): CheckedOrder {
+  if (query.isDistinct && !query.distinctOn)
+    for (const { checked, expression } of items) requireRules(checked.type, 'equality', expression);
   if (query.orderBy.length === 0 && query.distinctOn === undefined) return { orderBy: [] };
   const itemOf = itemFinderOf(items, scope);
   const distinctOn = query.distinctOn?.map((node) => itemOf(node) ?? check(node, scope));
+  for (const { type } of distinctOn ?? []) requireRules(type, 'equality', query);
   const selected = query.isDistinct && !distinctOn ? new Set(items.map(({ checked }) => idOf(checked))) : undefined;
   const orderBy = query.orderBy.map((ordering) => {
-    const item = itemOf(ordering.expression);
-    const checked = checkOrdering(ordering, item === undefined ? scope : withReplace(scope, () => item));
+    const bare = ordering.expression.kind === 'collate' ? ordering.expression.operand : ordering.expression;
+    const item = itemOf(bare);
+    const checked = checkOrdering(ordering, item === undefined ? scope : withReplace(scope, (node) => (node === bare ? item : undefined)));
     if (item !== undefined || selected === undefined || selected.has(idOf(uncollated(checked.expression)))) return checked;
     throw new SqlError('With DISTINCT, ORDER BY can use only what is selected. Add this to SELECT.', ordering.expression);
   });

@@ -85,7 +85,7 @@ export class ScanBounds {
   range(): TableRange {
     const { source, conditions } = this.#scan;
     const [key, other] = columnsIn(source, 'key');
-    const tests = key?.type.kind === 'STRING' && other === undefined && !key.isHidden ? conditions : [];
+    const tests = key?.type.kind === 'STRING' && key.type.native === undefined && other === undefined && !key.isHidden ? conditions : [];
     const bounds = tests.flatMap((condition) => this.#comparisonOf(condition, firstColumnOf(source)) ?? []);
     const endOf = (sign: string) =>
       bounds.find(

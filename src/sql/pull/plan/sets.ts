@@ -1,4 +1,5 @@
 /** Plans UNION, INTERSECT, EXCEPT and VALUES. Each converts the values of a column to one common type. */
+import { requireRules, withRulesOf } from '../../collations/checks.ts';
 import { type Place, SqlError } from '../../errors.ts';
 import { check } from '../../expressions/check.ts';
 import type { Checked } from '../../expressions/checked.ts';
@@ -20,6 +21,7 @@ export function planSetOperation({ operator, isAll, operands }: FromItemOf<'set'
   const given = selections.map(({ columns }) => columns.map(({ type, literal }, at) => literal ?? columnAt(at, type)));
   const { types, rows } = unifyRows(given, operands, `query of ${operator}`);
   const inputs = selections.map(({ step }, at) => addProjection(step, rows[at] as Checked[]));
+  if (operator !== 'UNION' || !isAll) for (const type of types) requireRules(type, 'equality', operands[0]);
   const keys = types.map((type, at) => columnAt(at, type));
   const width = types.length;
   let step: Step = operator === 'UNION' ? unionAllOf(inputs, width) : { kind: 'set', operator, isAll, inputs, keys, width };
@@ -74,5 +76,6 @@ function unifyColumn(values: readonly Checked[], places: readonly Place[]): { ty
   const { type, items } = unifiedList([leader, ...values], [places[0] as Place, ...places]);
   // A string column whose sampled values were times keeps comparing as times only if all its other values are times too.
   const typeOf = (item: Checked) => (isNull(item) ? type : isTimeLiteral(item) ? ISO_TIMESTAMP : item.type);
-  return { type: items.map(typeOf).reduce((common, own) => commonType(common, own) ?? common, type), items: items.slice(1) };
+  const shared = items.map(typeOf).reduce((common, own) => commonType(common, own) ?? common, type);
+  return { type: shared, items: items.slice(1).map((item) => withRulesOf(item, shared)) };
 }

@@ -1,4 +1,5 @@
 /** Builds the simple steps of a view's plan, and rewrites their expressions. */
+import { withRulesOf } from '../../collations/checks.ts';
 import { SqlError } from '../../errors.ts';
 import type { Checked } from '../../expressions/checked.ts';
 import { guarded } from '../../expressions/standard/nodes.ts';
@@ -39,7 +40,7 @@ export function appendColumns(input: ViewStep, items: readonly Checked[]): ViewS
 export function inlineItems(expression: Checked, items: readonly Checked[]): Checked {
   return mapColumns(expression, ({ index, type }) => {
     const item = items[index] as Checked;
-    return item.kind === 'column' ? columnAt(item.index, type) : guarded(item);
+    return item.kind === 'column' ? columnAt(item.index, type) : guarded(type.kind === 'STRING' ? withRulesOf(item, type) : item);
   });
 }
 

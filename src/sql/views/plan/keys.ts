@@ -1,5 +1,6 @@
 /** Finds the sets of columns that identify a step's rows. A view takes its key from them. */
 import { columnsIn, firstColumnOf, WINDOW_BOUNDS } from '../../catalog/source.ts';
+import { hasSpellings } from '../../collations/rules.ts';
 import type { Checked } from '../../expressions/checked.ts';
 import { operatorOf } from '../../expressions/standard/nodes.ts';
 import { indexesFrom } from '../../pull/plan/step-builders.ts';
@@ -109,6 +110,8 @@ function copiedColumnOf(expression: Checked): number | undefined {
 /** Whether the step's rows come from a grouping by exactly these columns, in this order. They are then in the task that owns their key. */
 export function isPartitionedBy(step: ViewStep, columns: UniqueKey): boolean {
   if (step.kind === 'filter') return isPartitionedBy(step.input, columns);
+  // A group that can change the spelling of its key is not stored with its row, which derives its record key from the group.
+  if (step.kind === 'aggregate' && step.exchange.keys.some(({ type }) => hasSpellings(type))) return false;
   if (step.kind === 'aggregate') return step.exchange.keys.length === columns.length && columns.every((column, at) => column === at);
   if (step.kind !== 'project') return false;
   const inner = columns.flatMap((column) => {

@@ -6,13 +6,15 @@
  */
 import type { Counter } from '../../../streams/state/store.ts';
 import { type Codec, structuredValues } from '../../../streams/state/values.ts';
+import { hasSpellings } from '../../collations/rules.ts';
 import type { Runtime } from '../../expressions/checked.ts';
 import { compileRow } from '../../topology/evaluation.ts';
 import type { Row } from '../../types.ts';
 import type { AggregateStep } from '../plan/steps.ts';
 import { type Accumulator, compileResult, createAccumulator } from './accumulators.ts';
-import { groupIdOf, type KeyedChange, type RowCodec } from './changes.ts';
+import { digestOf, groupIdOf, type KeyedChange, type RowCodec } from './changes.ts';
 import { taskOf } from './exchange.ts';
+import { Multisets } from './multisets.ts';
 import { type OperatorContext, unknownRowError, type ViewOperator } from './operator.ts';
 
 /** A group's keys, the number of its input rows, and then the state of each aggregate. */
@@ -54,6 +56,8 @@ export class Aggregate implements ViewOperator<readonly KeyedChange[]> {
   readonly #changed = new Map<string, ChangedGroup>();
   /** The keys of this task's groups that have a row even without input, by their ids. */
   readonly #permanent = new Map<string, Row>();
+  /** Counts the spellings of each group's keys, if equal keys can differ. A group then shows one that a present row has. */
+  readonly #spellings: Multisets | undefined;
   /** 1 once the permanent groups exist. */
   readonly #isStarted: Counter;
 
@@ -66,6 +70,7 @@ export class Aggregate implements ViewOperator<readonly KeyedChange[]> {
     this.#rowOf = compileGroupRow(step, runtime);
     this.#accumulators = step.aggregates.map((aggregate, at) => createAccumulator(aggregate, at, context));
     this.#groups = groups ?? store.section('g', structuredValues as Codec<Group>);
+    this.#spellings = keys.some(({ type }) => hasSpellings(type)) ? new Multisets(store, 'k') : undefined;
     this.#isStarted = store.counter('started');
     const idOf = groupIdOf(
       keys.map(({ type }) => type),
@@ -83,6 +88,10 @@ export class Aggregate implements ViewOperator<readonly KeyedChange[]> {
       const { group } = this.#changed.get(id) ?? this.#beginChange(id, this.#keysOf(row));
       group[1] += weight;
       if (group[1] < 0) throw unknownRowError();
+      if (this.#spellings !== undefined) {
+        const spelling = structuredValues.encode(this.#keysOf(row));
+        this.#spellings.add(id, digestOf(spelling, this.#context.runtime.host), spelling, weight);
+      }
       for (let at = 0; at < this.#accumulators.length; at++)
         group[FIRST_STATE + at] = (this.#accumulators[at] as Accumulator).apply(group[FIRST_STATE + at], id, row, weight);
     }
@@ -125,6 +134,8 @@ export class Aggregate implements ViewOperator<readonly KeyedChange[]> {
   }
 
   #settle(id: string, group: Group): Row {
+    const spelling = this.#spellings?.first(id)?.text;
+    if (spelling !== undefined) group[0] = structuredValues.decode(spelling) as Row;
     for (const [at, accumulator] of this.#accumulators.entries()) group[FIRST_STATE + at] = accumulator.settle(group[FIRST_STATE + at], id);
     return this.#rowOf(group);
   }

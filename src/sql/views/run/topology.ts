@@ -20,6 +20,7 @@ import type { Row } from '../../types.ts';
 import { type Exchange, exchangesOf, inputsOf, type StatefulStep, stepsOf, type ViewPlan, type ViewStep } from '../plan/steps.ts';
 import { Aggregate } from './aggregate.ts';
 import { type Change, digestOf, groupIdOf, type KeyedChange, type RowCodec, rowCodecOf } from './changes.ts';
+import { columnHeadersOf } from './column-types.ts';
 import { addExchange, type ExchangeSpec } from './exchange.ts';
 import { compileViewRow, type FinalGrouping, finalGroupingOf, GroupedResult } from './grouped-result.ts';
 import { compileJoinId, Join } from './join.ts';
@@ -120,7 +121,8 @@ async function openViewTopic(plan: ViewPlan, sink: Source, codec: Codec<ResultRo
   const { application, registry, signal, host, isLive = () => true } = options;
   const keys = recordKeysOf(sink, plan.keyColumns, host);
   const writeValue = await openWriter(layoutOf(sink, 'value'), registry, signal);
-  return { name: sink.topic, keys, codec, writeValue, headers: [{ key: VIEW_HEADER, value: bytesOf(writerOf(application)) }], isLive };
+  const headers = [{ key: VIEW_HEADER, value: bytesOf(writerOf(application)) }, ...columnHeadersOf(sink, plan)];
+  return { name: sink.topic, keys, codec, writeValue, headers, isLive };
 }
 
 /** `parent` passes on the input of `grouping`, or without one the view's rows. */

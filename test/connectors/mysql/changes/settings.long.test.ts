@@ -55,7 +55,12 @@ describe.each(KINDS)('with %s', (kind) => {
       [`${column}.length`]: '5',
       [`${column}.scale`]: '2',
     });
-    expect(fields[1].parameters).toEqual({ [`${column}.type`]: 'VARCHAR', [`${column}.length`]: '9', [`${column}.name`]: 'b' });
+    expect(fields[1].parameters).toEqual({
+      '__flotilla.collation': expect.stringMatching(/^mysql:\w+_ci$/),
+      [`${column}.type`]: 'VARCHAR',
+      [`${column}.length`]: '9',
+      [`${column}.name`]: 'b',
+    });
     expect(fields[2].parameters).toBeUndefined();
   });
 

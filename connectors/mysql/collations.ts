@@ -1,0 +1,27 @@
+/**
+ * How the server compares the texts of a table. Definitions do not track collations, because only the present one matters: it applies to
+ * the old rows too.
+ */
+import type { NativeText } from 'flotilla/connect';
+import { type Connection, literal } from './connection.ts';
+import type { Column, TableName } from './ddl/index.ts';
+
+/** Each text column's collation, by the column's name in lower case. */
+export type Collations = ReadonlyMap<string, string>;
+
+const NATIVE_TYPES: Partial<Record<Column['type'], string>> = { uuid: 'mariadb-uuid', inet4: 'inet', inet6: 'inet', decimal: 'numeric' };
+
+/** Returns no collations if the table is gone. */
+export async function fetchCollations(sql: Connection, { database, name }: TableName): Promise<Collations> {
+  const columns = await sql.query(
+    `SELECT COLUMN_NAME, COLLATION_NAME FROM information_schema.COLUMNS
+     WHERE TABLE_SCHEMA = ${literal(database)} AND TABLE_NAME = ${literal(name)} AND COLLATION_NAME IS NOT NULL`,
+  );
+  return new Map(columns.map(([column = '', collation = '']) => [column.toLowerCase(), collation]));
+}
+
+export function nativeTextOf({ name, type, declaredType, charset }: Column, collations: Collations): NativeText {
+  if (type in NATIVE_TYPES) return { type: NATIVE_TYPES[type] };
+  const collation = charset === undefined || declaredType === 'JSON' ? undefined : collations.get(name.toLowerCase());
+  return { collation: collation && `mysql:${collation}` };
+}
