@@ -5,6 +5,9 @@
 import type { Struct, Value } from 'flotilla/connect';
 import { nameUuidOf } from './name-uuid.ts';
 
+/** Debezium's default for `unavailable.value.placeholder`. */
+export const UNAVAILABLE_VALUE = '__debezium_unavailable_value';
+
 /** Returns a predicate that recognizes the placeholder in every type's encoding, both with a schema and in plain JSON. */
 export function placeholderTest(placeholder: string): (value: Value) => boolean {
   const bytes = placeholder.startsWith('hex:') ? Buffer.from(placeholder.slice(4), 'hex') : Buffer.from(placeholder);

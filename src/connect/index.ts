@@ -20,6 +20,7 @@ export {
   STALE_WARNING,
   type StaleOffset,
 } from '../contracts/connect-stale.ts';
+export { VIEW_HEADER } from '../contracts/sql-state.ts';
 export { mskToken } from '../platform/msk-token.ts';
 export { isLoopback } from '../security/address.ts';
 export { Decimal } from '../values/decimal.ts';

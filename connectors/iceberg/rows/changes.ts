@@ -1,9 +1,11 @@
 /** Interprets a record as a change of a table: an append, an upsert, a delete, a tombstone or a TRUNCATE. */
 import { type Data, DataError, type Schema, type SinkRecord, type Struct } from 'flotilla/connect';
 import { isChangeEvent } from '../../common/debezium/events.ts';
+import { VARIABLE_DECIMAL, withPlainDecimals } from '../../common/schemaless.ts';
 import { isObject } from '../../common/structs.ts';
+import { isCaptured, isTableRecord } from '../../common/table-records.ts';
 import type { Config } from '../settings.ts';
-import { fieldIn, VARIABLE_DECIMAL } from './types.ts';
+import { fieldIn } from './types.ts';
 
 /** The fields of a row, as a Connect struct with its optional schema. */
 export interface RowData extends Data {
@@ -24,10 +26,12 @@ export type RowChange =
 const wrappers = new WeakMap<Schema, Schema>();
 
 /** Returns the change that a record asks for. With `appliesEvents`, Debezium's envelope is unpacked. @throws DataError */
-export function changeOf({ valueSchema: schema, value }: SinkRecord, config: Config, appliesEvents: boolean): RowChange {
+export function changeOf(record: SinkRecord, config: Config, appliesEvents: boolean): RowChange {
+  const { valueSchema: schema, value } = record;
   if (value === null) return { kind: 'tombstone' };
   const data = { schema, value };
-  if (appliesEvents && isEnvelope(data)) return parseChangeEvent(data);
+  const isEvent = isEnvelope(data);
+  if (appliesEvents && isEvent) return parseChangeEvent(data);
   const after = toRowData(data);
   const field = config['iceberg.tables.cdc-field'];
   if (field) {
@@ -36,9 +40,11 @@ export function changeOf({ valueSchema: schema, value }: SinkRecord, config: Con
     if (/[IUCR]/.test(operation)) return { kind: 'upsert', after, isInsert: operation !== 'U' };
     throw new DataError(`The field ${field} has none of I, U, C, R and D. Check iceberg.tables.cdc-field.`);
   }
-  if (!config['iceberg.tables.upsert-mode-enabled']) return { kind: 'append', after };
+  const upserts = config['iceberg.tables.upsert-mode-enabled'] ?? (!isEvent && isTableRecord(record));
+  if (!upserts) return { kind: 'append', after };
+  const row = schema === undefined && isCaptured(record) ? withDigits(after) : after;
   // The transform ExtractNewRecordState can rewrite a delete as the old row with `__deleted` set to true.
-  return String(after.value['__deleted']) === 'true' ? { kind: 'delete', before: after } : { kind: 'upsert', after, isInsert: false };
+  return String(after.value['__deleted']) === 'true' ? { kind: 'delete', before: row } : { kind: 'upsert', after: row, isInsert: false };
 }
 
 /** Returns the field with this name. If there is none, the name is read as a path with dots between its parts. */
@@ -63,8 +69,8 @@ function parseChangeEvent(data: Data): RowChange {
   const event = data.value as Struct;
   const operation = event['op'];
   if (operation === 't') return { kind: 'truncate' };
-  const before = fieldIn(data, 'before');
-  const after = fieldIn(data, 'after');
+  const before = withDigits(fieldIn(data, 'before'));
+  const after = withDigits(fieldIn(data, 'after'));
   if (typeof after.value === 'string' || typeof before.value === 'string')
     throw new DataError('The change event has its row as text, as those of MongoDB do. Add the transform ExtractNewDocumentState.');
   if (operation === 'd') return { kind: 'delete', before, event };
@@ -73,6 +79,11 @@ function parseChangeEvent(data: Data): RowChange {
   throw new DataError(
     'The change event has no row, or an unknown op. To append such events, set iceberg.tables.apply-change-events=false.',
   );
+}
+
+/** Turns each VariableScaleDecimal of a captured row without a schema into its digits, as text, which is its type with a schema. */
+function withDigits<Row extends Data>(row: Row): Row {
+  return row.schema === undefined && isObject(row.value) ? { ...row, value: withPlainDecimals(row.value, String) } : row;
 }
 
 /** Returns the data as a row. A value that is not a struct is wrapped as the single field `value`. */

@@ -4,9 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { DataError, Decimal, JsonNumber, plainJson, type Schema, type Struct, type Value } from 'flotilla/connect';
-import { type Datum, type Long, longOf, parsePrimitive } from '../format/schema.ts';
-import { bufferOf } from '../format/values.ts';
-import { BITS, bitsToDigits, bitsToNumber } from './bits.ts';
+import { VARIABLE_DECIMAL } from '../../common/schemaless.ts';
 import {
   DAY_MICROS,
   formatTemporal,
@@ -17,8 +15,10 @@ import {
   type RoundedMicros,
   temporalOf,
   toMicros,
-} from './times.ts';
-import { VARIABLE_DECIMAL } from './types.ts';
+} from '../../common/temporal.ts';
+import { type Datum, type Long, longOf, parsePrimitive } from '../format/schema.ts';
+import { bufferOf } from '../format/values.ts';
+import { BITS, bitsToDigits, bitsToNumber } from './bits.ts';
 
 /** Converts a value for one primitive column. Returns undefined if the value does not fit. */
 export type ScalarConverter = (value: NonNullable<Value>) => Datum | undefined;

@@ -1,8 +1,8 @@
 /** Turns the values that a table has stored back into Connect's values, so that they can be converted for a column of another type. */
 import { Decimal, type Value } from 'flotilla/connect';
+import { DAY_MICROS, formatTemporal, INFINITE_DAYS, INFINITE_MICROS, type TemporalType, toMicros } from '../../common/temporal.ts';
 import { childrenOf, type Datum, type Field, type Long, parsePrimitive, type Row, type Type } from '../format/schema.ts';
 import { bufferOf } from '../format/values.ts';
-import { DAY_MICROS, formatTemporal, INFINITE_DAYS, INFINITE_MICROS, type TemporalType, toMicros } from './times.ts';
 
 /** Returns a function that gives a stored value as a value without a schema. Dates and times become ISO 8601. */
 export function createValueReader(type: Type): (datum: Datum) => Value {

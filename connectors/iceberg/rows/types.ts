@@ -1,16 +1,16 @@
 /** Infers the Iceberg type for Connect's data. The fields of an inferred type have no ids yet. */
 import { type Data, Decimal, JsonNumber, LOGICAL, type Schema, type Struct, type Value } from 'flotilla/connect';
+import { VARIABLE_DECIMAL } from '../../common/schemaless.ts';
 import { isObject } from '../../common/structs.ts';
+import { temporalOf } from '../../common/temporal.ts';
 import { type Field, nested, parsePrimitive, struct, type Type } from '../format/schema.ts';
 import { BITS, bitsType } from './bits.ts';
-import { temporalOf } from './times.ts';
 
 /**
  * Provisional types for values without a schema: a null, a 32-bit integer, and any other number that is not a safe integer. They never
  * widen an existing column.
  */
 export const GUESS = { nothing: 'nothing', smallInteger: 'small integer', fraction: 'fraction' } as const;
-export const VARIABLE_DECIMAL = 'io.debezium.data.VariableScaleDecimal';
 export const MAX_PRECISION = 38;
 
 const PRIMITIVES = {

@@ -159,6 +159,12 @@ export interface SinkContext<Config> extends TaskContext<Config> {
    */
   isDiscarded(stored: Position, checksum: number | undefined): Promise<boolean>;
   /**
+   * Reads a partition again, from `start` to before the offset `end`, and yields the records as `write` would get them. It leaves out those
+   * that are deleted or cannot be converted.
+   * @throws an outage
+   */
+  readAgain(start: Position, end: number): AsyncIterable<SinkRecord>;
+  /**
    * A text that describes how records are prepared before they reach the sink: the isolation level, the converters and the transforms. If
    * the text changes, the same offsets may bring different records. It leaves out passwords, but may have the values of placeholders, so
    * store only a hash of it.
@@ -271,6 +277,11 @@ export interface SourceDefinition<Declared extends Settings = Settings> extends 
 
 export interface SinkDefinition<Declared extends Settings = Settings, State = unknown> extends ConnectorDefinition<Declared> {
   readonly kind: 'sink';
+  /**
+   * Whether the sink keeps a row for each key. Its records then have `isRekeyed`, and the decimals that a source has written as base64
+   * without a schema are decimals again. Default: true if the sink has a `sweep`.
+   */
+  readonly keepsTables?: boolean;
   /** The most records in one call of `write`. The worker never waits to fill a batch. Default: 500. */
   batchSize?(config: ConfigOf<Declared>): number;
   /** The topics for `context.report`. `name` is the connector's. A configuration is refused if the sink would read one of them. */

@@ -101,4 +101,6 @@ export interface SinkRecord extends ConnectRecord {
   readonly timestamp: number;
   /** Where the record was read. The three together identify it, so a sink can use them to recognize a repeat. */
   readonly origin: { readonly topic: string; readonly partition: number; readonly offset: number };
+  /** Set if a transform has dropped or replaced a part of the topic's key. Only a sink with `keepsTables` or a `sweep` is told. */
+  readonly isRekeyed?: true | undefined;
 }

@@ -18,6 +18,7 @@ import { DECIMALS_HEADER, formatScales, restoreDecimals, ScalesParser } from '..
 import { ViewRowReader } from '../converters/json/view-columns.ts';
 import { type Attempt, bindSystem, isOutdated, waitOut } from './attempt.ts';
 import { isFaultOfRecord } from './blame.ts';
+import { trackingKeys } from './rekeying.ts';
 
 /** A stage at which a record can fail. `stage` has Kafka Connect's names, for the headers of a dead letter. */
 export interface PipelineStage {
@@ -88,14 +89,16 @@ export class Pipeline {
     this.#attempt = attempt;
     this.#converters = converters;
     this.#stages = { key: stageOf('key'), value: stageOf('value'), header: stageOf('header') };
-    this.#scales = 'sweep' in resolved.plugin ? new ScalesParser() : undefined;
+    const keepsTables = resolved.plugin.kind === 'sink' && (resolved.plugin.keepsTables ?? 'sweep' in resolved.plugin);
+    this.#scales = keepsTables ? new ScalesParser() : undefined;
     this.#stage = this.#stages.value;
     this.#steps = resolved.steps.map(({ plugin, config, alias, predicate, negate }) => {
       const transform = plugin.create(config, { clock, warn, reportLoss });
       const matches = predicate?.plugin.create(predicate.config);
       const apply: Transform = matches === undefined ? transform : (record) => (matches(record) === negate ? record : transform(record));
       const makesEvent = (record: ConnectRecord) => plugin.makesEvents === true && matches?.(record) !== negate;
-      return { apply, makesEvent, stage: { stage: 'TRANSFORMATION', className: classOf(plugin), title: `The transform ${alias}` } };
+      const stage = { stage: 'TRANSFORMATION', className: classOf(plugin), title: `The transform ${alias}` } as const;
+      return { apply: keepsTables ? trackingKeys(apply) : apply, makesEvent, stage };
     });
   }
 

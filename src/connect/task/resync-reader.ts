@@ -3,6 +3,7 @@ import { must } from '../../base/assert.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import type { ConsumerRecord } from '../../client/index.ts';
 import type { SweepObstacle } from '../../contracts/connect-sweeps.ts';
+import type { Position } from '../api/destination.ts';
 import { ConnectorError, OutageError } from '../api/errors.ts';
 import type { SinkRecord } from '../api/record.ts';
 import { RESYNC_HEADER, type ResyncNotice, type SinkResync } from '../api/resync.ts';
@@ -57,6 +58,27 @@ export async function* readRange(attempt: Attempt, topic: string, { partition, s
   }
   // The loop also ends when the client closes, and a sweep would take the missing records for deleted rows.
   if ((consumer.position(topic, partition) ?? start) < end) throw new OutageError(`The reading of ${topic} ended early.`);
+}
+
+/** Implements `SinkContext.readAgain`, with a pipeline of its own. */
+export async function* readAgain(attempt: Attempt, topicId: string, from: Position, end: number): AsyncGenerator<SinkRecord> {
+  const { topic, partition } = from;
+  const ranges = await fetchRanges(attempt, { topic, topicId });
+  const start = Math.max(from.offset, ranges?.[partition]?.start ?? end);
+  const pipeline = await Pipeline.open(attempt, SILENT);
+  for await (const stored of readRange(attempt, topic, { partition, start, end })) {
+    const outcome = await convertAgain(pipeline, stored);
+    if ('result' in outcome && outcome.result !== null) yield outcome.result;
+  }
+}
+
+async function convertAgain(pipeline: Pipeline, stored: ConsumerRecord) {
+  const convert = () => pipeline.fromBytes(stored.topic, stored.partition, stored);
+  try {
+    return { result: await convert() };
+  } catch (error) {
+    return pipeline.recover(error, convert);
+  }
 }
 
 function isolationOf({ resolved }: Attempt) {
@@ -137,18 +159,12 @@ export class ResyncReader implements SinkResync {
 
   async #convert(stored: ConsumerRecord): Promise<SinkRecord | null> {
     this.#pipeline ??= Pipeline.open(this.#attempt, SILENT);
-    const pipeline = await this.#pipeline;
-    const convert = () => pipeline.fromBytes(stored.topic, stored.partition, stored);
-    try {
-      return await convert();
-    } catch (error) {
-      const outcome = await pipeline.recover(error, convert);
-      if ('result' in outcome) return outcome.result;
-      // Whatever `errors.tolerance` says: the record may be that of a live row, and a wrong converter would empty the copy.
-      this.obstacle = 'unreadable';
-      const place = `the offset ${stored.offset} of ${stored.topic}-${stored.partition}`;
-      throw new ConnectorError(`${outcome.title} failed for ${place}: ${sentenceOf(outcome.error)}`);
-    }
+    const outcome = await convertAgain(await this.#pipeline, stored);
+    if ('result' in outcome) return outcome.result;
+    // Whatever `errors.tolerance` says: the record may be that of a live row, and a wrong converter would empty the copy.
+    this.obstacle = 'unreadable';
+    const place = `the offset ${stored.offset} of ${stored.topic}-${stored.partition}`;
+    throw new ConnectorError(`${outcome.title} failed for ${place}: ${sentenceOf(outcome.error)}`);
   }
 
   #expired(): ConnectorError {

@@ -22,7 +22,7 @@ import { HeldRecords } from './held-records.ts';
 import { Pipeline } from './pipeline.ts';
 import { ReadAhead, sizeOf } from './read-ahead.ts';
 import { Reports } from './reports.ts';
-import type { ResyncReader } from './resync-reader.ts';
+import { type ResyncReader, readAgain } from './resync-reader.ts';
 import { SinkLosses } from './sink-losses.ts';
 import { SinkSweeps } from './sink-sweeps.ts';
 import { findMissingTopics, listSinkTopics, missingWarning, NO_MATCH } from './sink-topics.ts';
@@ -216,6 +216,7 @@ class SinkWriter {
       hasChangeSource: async (topic) => (await attempt.supervisor.otherSources(topic)).some((prefix) => prefix !== ''),
       checksum: ({ origin }) => recordChecksum(this.#storedOf(origin, 'asked for the checksum of')),
       isDiscarded: (stored, checksum) => isDiscarded(attempt, this.held.topicIdOf(stored), stored, checksum),
+      readAgain: (start, end) => readAgain(attempt, this.held.topicIdOf(start), start, end),
       conversion: describeConversion(attempt.resolved),
       clusterId: attempt.client.clusterId,
       isStale: () => this.#isStale(),

@@ -1,8 +1,8 @@
 /** Dates and times, as Connect's and Debezium's logical types have them, and as people write them. */
 import { LOGICAL, type Schema } from 'flotilla/connect';
-import { type Long, longOf } from '../format/schema.ts';
+import { type Int64, int64 } from './debezium/codec.ts';
 
-/** How a logical type of Connect or Debezium represents a date or a time, and which Iceberg type it corresponds to. */
+/** How a logical type of Connect or Debezium represents a date or a time, and which type of SQL it corresponds to. */
 export interface TemporalType {
   readonly type: 'date' | 'time' | 'timestamp' | 'timestamptz';
   /** The microseconds in one unit of the value. Undefined if the value is text. */
@@ -42,7 +42,7 @@ const TIMESTAMP = new RegExp(
 
 /** A time in microseconds. `isRounded` is true if nanoseconds were dropped. */
 export interface RoundedMicros {
-  readonly micros: Long;
+  readonly micros: Int64;
   readonly isRounded: boolean;
 }
 
@@ -54,14 +54,14 @@ export function temporalOf(schema: Schema | undefined): TemporalType | undefined
  * Converts a count of units, each `unit` microseconds long, to microseconds. It rounds down, and keeps PostgreSQL's infinities at the ends
  * of the range.
  */
-export function toMicros(count: Long, unit: number): RoundedMicros {
+export function toMicros(count: Int64, unit: number): RoundedMicros {
   if (unit !== NANOS && typeof count === 'number' && Number.isSafeInteger(count * unit)) return { micros: count * unit, isRounded: false };
   const exact = BigInt(count);
   const isInfinite = exact >= INFINITE_MICROS || exact <= -INFINITE_MICROS;
   const rest = unit === NANOS && !isInfinite ? ((exact % 1_000n) + 1_000n) % 1_000n : 0n;
   const micros = isInfinite ? exact : unit === NANOS ? (exact - rest) / 1_000n : exact * BigInt(unit);
   return {
-    micros: longOf(micros > INFINITE_MICROS ? INFINITE_MICROS : micros < -INFINITE_MICROS ? -INFINITE_MICROS : micros),
+    micros: int64(micros > INFINITE_MICROS ? INFINITE_MICROS : micros < -INFINITE_MICROS ? -INFINITE_MICROS : micros),
     isRounded: rest > 0n,
   };
 }
@@ -77,7 +77,7 @@ export function parseTimestamp(text: string): RoundedMicros | undefined {
   const clock = parseClock(hours, minutes, seconds, fraction);
   if (date.getUTCMonth() !== Number(month) - 1 || clock === undefined) return undefined;
   const offsetMs = (sign === '-' ? -60_000 : 60_000) * (Number(zoneHours) * 60 + Number(zoneMinutes));
-  return { ...clock, micros: longOf(BigInt(ms - offsetMs) * 1_000n + BigInt(clock.micros)) };
+  return { ...clock, micros: int64(BigInt(ms - offsetMs) * 1_000n + BigInt(clock.micros)) };
 }
 
 export function parseTime(text: string): RoundedMicros | undefined {
@@ -99,7 +99,7 @@ export function formatTime(micros: number): string {
 }
 
 /** Returns ISO 8601, or undefined if the time is too far away for a `Date`. */
-export function formatTemporal({ type }: TemporalType, micros: Long): string | undefined {
+export function formatTemporal({ type }: TemporalType, micros: Int64): string | undefined {
   if (type === 'time') return formatTime(Number(micros));
   const rest = ((BigInt(micros) % 1_000n) + 1_000n) % 1_000n;
   const text = new Date(Number((BigInt(micros) - rest) / 1_000n)).toJSON() as string | null;
