@@ -12,6 +12,26 @@ export function openConnection(context: Context<ConnectionConfig>, wanted: 'any'
   return (isMysqlUrl(context.config['connection.url']) ? MysqlConnection : PostgresqlConnection).open(context, wanted);
 }
 
+/** A connection to the primary that is opened again after any failure. Its users must take turns. */
+export class SharedConnection {
+  readonly #context: Context<ConnectionConfig>;
+  #connection: Connection | undefined;
+
+  constructor(context: Context<ConnectionConfig>) {
+    this.#context = context;
+  }
+
+  /** @throws as {@link openConnection} does */
+  async get(): Promise<Connection> {
+    if (!this.#connection?.isOpen) this.#connection = await openConnection(this.#context, 'primary');
+    return this.#connection;
+  }
+
+  close(): void {
+    this.#connection?.close();
+  }
+}
+
 /**
  * Returns the name of the database in the connection URL.
  * @throws ConnectorError if the URL is invalid.

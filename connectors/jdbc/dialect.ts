@@ -146,6 +146,8 @@ export interface SinkDialect {
   run(shape: StatementShape, rows: readonly TextRow[]): Promise<unknown>;
   /** Inserts the rows whose keys are not in the table yet. Returns false if one of the keys already exists with different values. */
   insertNew(shape: StatementShape, rows: readonly TextRow[]): Promise<boolean>;
+  /** Whether the table has a unique index on exactly these columns. Call it outside of a transaction. */
+  isUnique(table: TableName, key: readonly string[]): Promise<boolean>;
   /** Returns the rows whose keys are not in the table. */
   missing(shape: StatementShape, rows: readonly TextRow[]): Promise<TextRow[]>;
   begin(): Promise<unknown>;

@@ -18,10 +18,10 @@ export const CONNECTION = {
   'connection.backoff.ms': { type: 'ignored', doc: 'The wait grows up to `errors.retry.delay.max.ms`.' },
   'db.timezone': {
     type: 'string',
-    default: 'UTC',
+    default: null,
     check: zoneProblem,
     importance: 'medium',
-    doc: 'The time zone of the values in `timestamp without time zone` and `DATETIME` columns, and of the session in which a query runs.',
+    doc: 'The time zone of the values in `timestamp without time zone` and `DATETIME` columns, and of the session in which a query runs. Default: UTC.',
   },
   'date.timezone': { type: 'ignored', doc: 'A date is never moved to another zone.' },
   'date.calendar.system': { type: 'ignored', doc: 'Days before 1582 are in the Gregorian calendar, as in PostgreSQL.' },

@@ -98,7 +98,7 @@ export class Zone {
   readonly #format: Intl.DateTimeFormat | undefined;
 
   /** @param name As Java's `ZoneId` takes it. @throws RangeError */
-  constructor(name: string) {
+  constructor(name = 'UTC') {
     const [, sign, hours = '', minutes = '00'] = /^(?:GMT|UTC?)?([+-])(\d\d?)(?::?(\d\d))?$/.exec(name) ?? [];
     const offset = `${hours.padStart(2, '0')}:${minutes}`;
     const timeZone = sign ? sign + offset : name.replace(/^(?:Z|UT)$/, 'UTC');

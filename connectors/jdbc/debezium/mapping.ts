@@ -1,19 +1,18 @@
 /** Maps a record to a table, a row and columns by the rules of Debezium's JDBC sink. */
 import { type Data, DataError, type SinkRecord, type Struct } from 'flotilla/connect';
+import { envelopeOf, rowOf } from '../../common/debezium/events.ts';
 import { isObject } from '../../common/structs.ts';
 import type { SinkDialect, TableName } from '../dialect.ts';
 import { keysOf } from '../sink/confluent.ts';
-import type { Mapping, RowChange } from '../sink/mapping.ts';
+import { type Mapping, TRUNCATION } from '../sink/mapping.ts';
 import { formattedTable } from '../sink/names.ts';
-import type { SinkConfig } from '../sink/settings.ts';
+import type { GivenConfig, SinkConfig } from '../sink/settings.ts';
 import { type Fields, fieldsOf, NO_FIELDS } from '../sink/values.ts';
-import { envelopeOf, rowOf } from './events.ts';
 import type { DebeziumConfig } from './settings.ts';
 
 const PLACEHOLDER = /\$\{(?:topic|source\.(\w+))\}/g;
 /** The schema parameter with a field's original column name. The source adds it with `column.propagate.source.type`. */
 const SOURCE_COLUMN = '__debezium.source.column.name';
-const TRUNCATION: RowChange = { effect: 'truncate', values: NO_FIELDS, keys: NO_FIELDS };
 
 export function namesSource(config: DebeziumConfig): boolean {
   return config['collection.name.format'].includes('${source.');
@@ -23,7 +22,7 @@ export function namesSource(config: DebeziumConfig): boolean {
  * Returns the table for a record. `envelope` is needed only if `collection.name.format` uses `source` fields.
  * @throws ConnectorError or DataError.
  */
-export function tableOf(config: SinkConfig, topic: string, envelope: Struct | undefined, dialect: SinkDialect): Promise<TableName> {
+export function tableOf(config: GivenConfig, topic: string, envelope: Struct | undefined, dialect: SinkDialect): Promise<TableName> {
   return formattedTable(config, (text) => fillFormat(text, topic, envelope), dialect);
 }
 
@@ -46,7 +45,8 @@ function sourceField(envelope: Struct | undefined, name: string): string {
  * uses.
  */
 export function debeziumMapping(config: DebeziumConfig, shared: SinkConfig): Mapping {
-  const { 'field.include.list': included, 'field.exclude.list': excluded, 'primary.key.mode': keyMode } = config;
+  const { 'field.include.list': included, 'field.exclude.list': excluded } = config;
+  const keyMode = config['primary.key.mode'] ?? shared['pk.mode'];
   const isIncluded = listTest(included);
   const isExcluded = listTest(excluded);
   const isBySource = namesSource(config);
@@ -82,6 +82,11 @@ export function debeziumMapping(config: DebeziumConfig, shared: SinkConfig): Map
       const row = rowFields(envelope ? rowOf(record, envelope, 'after') : { schema: record.valueSchema, value: record.value });
       return { effect: 'write', values: writtenOf(record, row), keys: keyOf(record, row) };
     },
+    mayWrite(topic, column) {
+      const isListed = (entries: readonly string[]) =>
+        entries.some((entry) => [column, `${topic}:${column}`].some((name) => name.toLowerCase() === compact(entry).toLowerCase()));
+      return included.length > 0 ? isListed(included) : !isListed(excluded);
+    },
     orderOf: ({ keys, values }) => [...keys.names, ...values.names],
     columnOf(field, schema) {
       const name = schema?.parameters?.[SOURCE_COLUMN] ?? field;
@@ -102,8 +107,12 @@ function headersOf({ headers }: SinkRecord): Fields {
 
 /** Builds a test for whether a list names a field. Each entry is `FIELD` or `TOPIC:FIELD`. */
 function listTest(entries: readonly string[]): (topic: string, field: string) => boolean {
-  const listed = new Set(entries.map((entry) => entry.replace(/\s*:\s*/, ':')));
+  const listed = new Set(entries.map(compact));
   return (topic, field) => listed.has(field) || listed.has(`${topic}:${field}`);
+}
+
+function compact(entry: string): string {
+  return entry.replace(/\s*:\s*/, ':');
 }
 
 function filterFields({ names, members }: Fields, isKept: (name: string) => boolean): Fields {

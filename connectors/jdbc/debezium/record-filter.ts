@@ -1,9 +1,12 @@
 /** Drops the records that would change no table, and reports those whose omission the user should know about. */
-import { plainJson, type SinkContext, type SinkRecord, type Struct } from 'flotilla/connect';
+import type { SinkContext, SinkRecord } from 'flotilla/connect';
+import { envelopeOf } from '../../common/debezium/events.ts';
 import { isObject } from '../../common/structs.ts';
-import { envelopeOf, isSchemaChange } from './events.ts';
+import { keyText } from '../../common/table-records.ts';
+import { resolveConfig } from '../sink/modes.ts';
 import { namesSource } from './mapping.ts';
-import type { DebeziumConfig } from './settings.ts';
+import { type DebeziumConfig, writerConfigOf } from './settings.ts';
+import { TombstoneSources } from './tombstones.ts';
 
 const MAX_TOPICS = 10_000;
 
@@ -13,23 +16,30 @@ const MAX_TOPICS = 10_000;
  */
 export class RecordFilter {
   readonly #context: SinkContext<DebeziumConfig>;
-  /** True if a tombstone is enough to find the row to delete: the record's key is the primary key, and the table follows from the topic. */
+  /** True if a tombstone is enough to find the row to delete, because the record's key has the fields of the primary key. */
   readonly #takesTombstones: boolean;
+  readonly takesDeletes: boolean;
   /** The last delete event of each partition that was read. */
   readonly #deletes = new Map<string, SinkRecord>();
   /** The topics that are known to have several partitions, because a record from a partition above 0 was read. */
   readonly #partitioned = new Set<string>();
+  /** Undefined unless the table's name comes from the events' `source`. */
+  readonly #sources: TombstoneSources | undefined;
   #hasWarnedOfPlain = false;
 
   constructor(context: SinkContext<DebeziumConfig>) {
     this.#context = context;
-    this.#takesTombstones = context.config['primary.key.mode'] === 'record_key' && !namesSource(context.config);
+    const copy = resolveConfig(writerConfigOf(context.config), true);
+    this.takesDeletes = copy['delete.enabled'];
+    this.#takesTombstones = context.config['primary.key.mode'] !== 'record_header';
+    this.#sources = namesSource(context.config) ? new TombstoneSources() : undefined;
   }
 
   /** Returns the records to write. */
   pass(records: readonly SinkRecord[]): SinkRecord[] {
     for (const { origin } of records) if (origin.partition > 0 && this.#partitioned.size < MAX_TOPICS) this.#partitioned.add(origin.topic);
-    return records.filter((record) => (record.value === null ? this.#takesTombstone(record) : this.#takes(record)));
+    const passed = records.filter((record) => (record.value === null ? this.#takesTombstone(record) : this.#takes(record)));
+    return this.#sources === undefined ? passed : this.#sources.complete(passed);
   }
 
   #takes(record: SinkRecord): boolean {
@@ -37,7 +47,6 @@ export class RecordFilter {
     if (envelope === undefined)
       return !isSchemaChange(record) || this.#ignore(record, "A schema change is not applied. Leave its topic out of the sink's topics.");
     if (record.valueSchema === undefined) this.#warnOfPlain();
-    if (envelope['op'] === 'r') this.#checkSnapshotRow(record, envelope);
     if (envelope['op'] === 't') return this.#takesTruncation(record);
     if (envelope['op'] !== 'd') return true;
     if (this.#deletes.size >= MAX_TOPICS) this.#deletes.clear();
@@ -50,12 +59,12 @@ export class RecordFilter {
     // Drop the tombstone that directly follows a delete event with the same key, because it adds nothing.
     if (last?.origin.offset === record.origin.offset - 1 && record.key !== null && keyText(last) === keyText(record)) return false;
     if (!this.#takesDelete(record)) return false;
-    const cause = 'A tombstone does not say which row to delete, with this primary.key.mode and collection.name.format.';
+    const cause = 'A tombstone does not say which row to delete, with primary.key.mode=record_header.';
     return this.#takesTombstones || this.#ignore(record, cause);
   }
 
   #takesDelete(record: SinkRecord): boolean {
-    return this.#context.config['delete.enabled'] || this.#ignore(record, 'A deleted row stays in its table, since delete.enabled is off.');
+    return this.takesDeletes || this.#ignore(record, 'A deleted row stays in its table, since delete.enabled is off.');
   }
 
   #takesTruncation(record: SinkRecord): boolean {
@@ -74,23 +83,12 @@ export class RecordFilter {
     return true;
   }
 
-  /** Warns if a snapshot adds rows again that the table has already, because the sink has no key by which to find them. */
-  #checkSnapshotRow({ origin }: SinkRecord, { source }: Struct): void {
-    const { config, warn } = this.#context;
-    if (config['primary.key.mode'].startsWith('record_') || !isObject(source) || source['snapshot'] !== 'incremental') return;
-    warn(
-      `doubled ${origin.topic}`,
-      `The table of the topic ${origin.topic} is a log, to which an incremental snapshot has added each row again. For a copy, set ` +
-        'insert.mode=upsert and primary.key.mode=record_key, and write to a new table.',
-    );
-  }
-
   #warnOfPlain(): void {
     if (this.#hasWarnedOfPlain) return;
     this.#hasWarnedOfPlain = true;
     this.#context.warn(
       'plain-events',
-      'The change events have no schemas, so the sink cannot tell a date from a number, or a decimal from text. ' +
+      'The change events have no schemas, so the sink cannot tell a date from a number. ' +
         'Send them with schemas: use Avro, or set value.converter.schemas.enable=true in the source.',
     );
   }
@@ -105,6 +103,8 @@ function partitionOf({ origin }: SinkRecord): string {
   return `${origin.partition} ${origin.topic}`;
 }
 
-function keyText({ keySchema, key }: SinkRecord): string {
-  return plainJson(keySchema, key);
+/** Whether the record is a source's schema change event, which carries a DDL statement. */
+function isSchemaChange({ valueSchema: schema, value }: SinkRecord): boolean {
+  if (schema !== undefined) return schema.name?.includes('SchemaChangeValue') ?? false;
+  return isObject(value) && 'ddl' in value && 'databaseName' in value && isObject(value['source']);
 }

@@ -1,7 +1,7 @@
 /** The configuration keys of Debezium's JDBC sink, and their translation to Confluent's keys, which the writer of both sinks uses. */
 import { type ConfigOf, ignored, type Problem, RUN_IN_JAVA, type Settings, unsupported } from 'flotilla/connect';
 import { CONNECTION, WAITED_OUT } from '../settings.ts';
-import { SINK, type SinkConfig, TOPIC } from '../sink/settings.ts';
+import { type GivenConfig, SINK, TOPIC } from '../sink/settings.ts';
 
 const group = 'Connection';
 const OWN_STRATEGY = `Rename with the transforms CollectionNameTransformation and FieldNameTransformation. ${RUN_IN_JAVA}`;
@@ -16,7 +16,7 @@ export const DEBEZIUM_SINK = {
   'primary.key.mode': {
     type: 'enum',
     values: ['none', 'kafka', 'record_key', 'record_value', 'record_header'],
-    default: 'none',
+    default: null,
     importance: 'high',
     doc: SINK['pk.mode'].doc,
   },
@@ -28,21 +28,21 @@ export const DEBEZIUM_SINK = {
   },
   'delete.enabled': {
     type: 'boolean',
-    default: false,
+    default: null,
     importance: 'high',
-    doc: 'Whether a delete or a tombstone removes its row. Otherwise it is counted as ignored.',
+    doc: 'Whether a delete or a tombstone removes its row. Otherwise it is counted as ignored. Default: true with upserts.',
   },
   'truncate.enabled': {
     type: 'boolean',
-    default: false,
-    doc: 'Whether a truncation empties its table. Otherwise it is counted as ignored.',
+    default: null,
+    doc: "Whether a truncation empties its table, or is counted as ignored. Default: the source's resync deletes the rows.",
   },
   'schema.evolution': {
     type: 'enum',
     values: ['none', 'basic', 'validate-only'],
-    default: 'none',
+    default: null,
     importance: 'high',
-    doc: "`basic` creates tables, adds and widens columns, and follows a new key. `validate-only` refuses the configuration if a topic's table is missing.",
+    doc: "`basic` creates tables, adds and widens columns, and follows a new key. `validate-only` refuses the configuration if a topic's table is missing. Default: `basic` for captured tables and views, and otherwise `none`.",
   },
   'collection.name.format': {
     ...SINK['table.name.format'],
@@ -63,9 +63,8 @@ export const DEBEZIUM_SINK = {
   'use.time.zone': {
     ...CONNECTION['db.timezone'],
     aliases: ['database.time_zone'],
-    doc: 'The time zone in which an instant is written to a column without a zone.',
+    doc: 'The time zone in which an instant is written to a column without a zone. Default: UTC.',
   },
-  'missing.fields.mode': SINK['missing.fields.mode'],
   'unavailable.value.placeholder': SINK['unavailable.value.placeholder'],
   'batch.size': { ...SINK['batch.size'], default: 500 },
   'flush.retry.delay.ms': { ...SINK['retry.backoff.ms'], default: 1_000 },
@@ -100,9 +99,9 @@ export type DebeziumConfig = ConfigOf<typeof DEBEZIUM_SINK>;
 export function debeziumProblems(config: DebeziumConfig): Problem[] {
   const { 'primary.key.mode': keyMode, 'insert.mode': mode, 'primary.key.fields': keyFields } = config;
   const problems: Problem[] = [];
-  if (mode !== 'insert' && keyMode === 'none')
+  if (mode !== undefined && mode !== 'insert' && keyMode === 'none')
     problems.push({ key: 'primary.key.mode', message: `insert.mode=${mode} needs a key. For change events, set this to record_key.` });
-  if (config['delete.enabled'] && !keyMode.startsWith('record_'))
+  if (config['delete.enabled'] && (keyMode === 'none' || keyMode === 'kafka'))
     problems.push({ key: 'delete.enabled', message: "A delete needs the row's key. Set primary.key.mode=record_key." });
   if (new Set(keyFields).size < keyFields.length) problems.push({ key: 'primary.key.fields', message: 'The list has a name twice.' });
   if (config['field.include.list'].length > 0 && config['field.exclude.list'].length > 0)
@@ -110,25 +109,14 @@ export function debeziumProblems(config: DebeziumConfig): Problem[] {
   return problems;
 }
 
-/** Warns of settings that can make the copy differ from its source. */
 export function debeziumWarnings(config: DebeziumConfig): Problem[] {
-  const warnings: Problem[] = [];
-  if (config['insert.mode'] !== 'insert' && config['primary.key.mode'] !== 'kafka' && !config['delete.enabled'])
-    warnings.push({
-      key: 'delete.enabled',
-      message: 'Rows that are deleted in the source stay in the table. To delete them, set this key.',
-    });
-  if (config['truncate.enabled'])
-    warnings.push({
-      key: 'truncate.enabled',
-      message: 'A truncation is in order only with the changes of its own partition. Give each table one topic with one partition.',
-    });
-  return warnings;
+  const message = 'A truncation is in order only with the changes of its own partition. Give each table one topic with one partition.';
+  return config['truncate.enabled'] ? [{ key: 'truncate.enabled', message }] : [];
 }
 
-export function writerConfigOf(config: DebeziumConfig): SinkConfig {
+export function writerConfigOf(config: DebeziumConfig): GivenConfig {
   const { 'primary.key.mode': keyMode } = config;
-  const evolves = config['schema.evolution'] === 'basic';
+  const evolves = config['schema.evolution'] && config['schema.evolution'] === 'basic';
   return {
     'connection.url': config['connection.url'],
     'connection.user': config['connection.username'],
@@ -145,7 +133,6 @@ export function writerConfigOf(config: DebeziumConfig): SinkConfig {
     'fields.whitelist': [],
     'quote.sql.identifiers': config['quote.identifiers'] ? 'always' : 'never',
     'replace.null.with.default': false,
-    'missing.fields.mode': config['missing.fields.mode'],
     'unavailable.value.placeholder': config['unavailable.value.placeholder'],
     'string.output.value.column.name': SINK['string.output.value.column.name'].default,
     'timestamp.fields.list': [],

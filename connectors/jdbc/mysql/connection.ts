@@ -99,6 +99,8 @@ export class MysqlConnection implements Connection {
     const [readOnly, maxBytes, version] = (await this.query('SELECT @@read_only, @@max_allowed_packet, VERSION()')).rows[0] ?? [];
     this.isStandby = isOn(readOnly);
     this.isMariaDb = /mariadb/i.test(version ?? '');
+    // A server's time limit would end a long read of the source or of `verify` at each attempt.
+    await this.query(this.isMariaDb ? 'SET max_statement_time = 0' : 'SET max_execution_time = 0');
     this.#maxStatementBytes = Number(maxBytes) - 16;
   }
 

@@ -150,6 +150,12 @@ export class MysqlSink implements SinkDialect {
     return (await this.#session.query('SELECT @differs')).rows[0]?.[0] === '0';
   }
 
+  async isUnique(table: TableName, columns: readonly string[]): Promise<boolean> {
+    const key = columns.map(this.identityOf);
+    const indexes = [...(await this.#indexesOf(table)).values()];
+    return indexes.some((index) => index.length === key.length && key.every((name) => index.includes(name)));
+  }
+
   async missing(shape: StatementShape, rows: readonly TextRow[]): Promise<TextRow[]> {
     const missing: TextRow[] = [];
     for (let first = 0; first < rows.length; first += MAX_LOOKUPS) {
@@ -190,7 +196,7 @@ export class MysqlSink implements SinkDialect {
     const key = shape.key.map(this.identityOf);
     const indexes = [...(await this.#indexesOf(table)).values()];
     const coversKey = (index: readonly string[]) => key.every((name) => index.includes(name));
-    if (!indexes.some((index) => index.length === key.length && coversKey(index)))
+    if (!(await this.isUnique(table, key)))
       throw new StatementRefusedError(
         `An upsert needs a primary key or a unique index on exactly ${shape.key.join(', ')} in ${quotedName(table)}.`,
         '42000',

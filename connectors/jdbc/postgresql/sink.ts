@@ -137,6 +137,17 @@ export class PostgresqlSink implements SinkDialect {
     return (await this.#session.query(others, rows.flat())).rows.length === 0;
   }
 
+  async isUnique(table: TableName, key: readonly string[]): Promise<boolean> {
+    try {
+      // The planner looks for the index as an upsert does, also behind a view.
+      await this.#session.query(`EXPLAIN INSERT INTO ${qualified(table)} DEFAULT VALUES ON CONFLICT (${listOf(key)}) DO NOTHING`, []);
+      return true;
+    } catch (error) {
+      if (error instanceof StatementRefusedError && error.kind === 'no-key') return false;
+      throw error;
+    }
+  }
+
   async missing(shape: StatementShape, rows: readonly TextRow[]): Promise<TextRow[]> {
     const [keyShape, keys] = withColumns(shape, rows, shape.key);
     const { values, matches } = valuesOf(keyShape, rows.length);

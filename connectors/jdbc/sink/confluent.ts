@@ -1,7 +1,8 @@
 /** Maps a record to a table, a row and columns by the rules of Confluent's JDBC sink. */
 import { type Data, DataError, type Schema, type SinkRecord } from 'flotilla/connect';
-import { isChangeEvent } from '../../common/debezium/events.ts';
-import type { Mapping } from './mapping.ts';
+import { envelopeOf, unwrapEvent } from '../../common/debezium/events.ts';
+import { isTruncation } from '../../common/table-records.ts';
+import { type Mapping, TRUNCATION } from './mapping.ts';
 import { tableNameOf } from './names.ts';
 import { type SinkConfig, TOPIC } from './settings.ts';
 import { type Fields, fieldsOf, NO_FIELDS } from './values.ts';
@@ -9,18 +10,20 @@ import { type Fields, fieldsOf, NO_FIELDS } from './values.ts';
 const COORDINATES = ['__connect_topic', '__connect_partition', '__connect_offset'];
 const OPTIONAL_TEXT: Schema = { type: 'string', optional: true };
 
-/** The record is a change of a table without a key. It is skipped instead of failing the task, which would stop all other tables too. */
-export class KeylessTableError extends DataError {}
-
 export function confluentMapping(config: SinkConfig): Mapping {
   const { 'fields.whitelist': whitelist, 'pk.mode': keyMode } = config;
+  // A user who asks for inserts, or chooses a key, gets a change event's own fields as columns, as in Confluent's sink.
+  const appliesEvents = config.choosesKey;
   return {
     keepsTypes: false,
     targetOf: ({ topic }) => topic,
     tableOf: ({ topic }, dialect) => tableNameOf(config, topic, dialect),
     namesOf: ({ topic }) => (config['table.name.format'].includes(TOPIC) ? [topic] : []),
-    isDelete: ({ value }) => value === null,
-    changeOf(record) {
+    isDelete: (record) => record.value === null || (appliesEvents && envelopeOf(record)?.['op'] === 'd'),
+    mayWrite: (_, column) => whitelist.length === 0 || whitelist.includes(column),
+    changeOf(given) {
+      if (appliesEvents && isTruncation(given)) return TRUNCATION;
+      const record = appliesEvents ? unwrapEvent(given) : given;
       const values = valuesOf(record, config);
       return { effect: record.value === null ? 'delete' : 'write', values, keys: keysOf(record, values, config) };
     },
@@ -49,7 +52,7 @@ function valuesOf({ value, valueSchema }: SinkRecord, config: SinkConfig): Field
 }
 
 /** Picks the key as `pk.mode` and `pk.fields` say. @throws DataError */
-export function keysOf({ key, keySchema, value, valueSchema, origin }: SinkRecord, values: Fields, config: SinkConfig): Fields {
+export function keysOf({ key, keySchema, value, origin }: SinkRecord, values: Fields, config: SinkConfig): Fields {
   const { 'pk.mode': mode, 'pk.fields': names } = config;
   if (mode === 'none') return NO_FIELDS;
   if (mode === 'kafka') {
@@ -62,15 +65,15 @@ export function keysOf({ key, keySchema, value, valueSchema, origin }: SinkRecor
     return { names: [topic, partition, offset], members };
   }
   if (mode === 'record_key' && key === null) {
-    // Change capture names the schema of a row so, which an unwrapped event keeps.
-    const isCaptured = value === null || valueSchema?.name?.endsWith('.Value') || isChangeEvent({ schema: valueSchema, value });
-    if (!isCaptured) throw new DataError('The record has no key, which pk.mode=record_key needs.');
-    throw new KeylessTableError(
-      `The topic ${origin.topic} has the changes of a table without a key, which the sink skips. Give the table a primary key, or name ` +
-        "a unique column in the source's message.key.columns. Then resync the table.",
+    if (!config.isCopy) throw new DataError('The record has no key, which pk.mode=record_key needs.');
+    throw new DataError(
+      `The topic ${origin.topic} has the changes of a table without a key, so the sink cannot find their rows. Give the table a primary ` +
+        "key or set the source's message.key.columns, move the sink's offsets to the topic's end, and resync the table. To append " +
+        'every change instead, set insert.mode=insert.',
     );
   }
-  const fields = mode === 'record_key' ? fieldsOf({ schema: keySchema, value: key }) : values;
+  // A tombstone has the fields of the row's key only in its own.
+  const fields = mode === 'record_key' || value === null ? fieldsOf({ schema: keySchema, value: key }) : values;
   if (fields === undefined) {
     if (names.length !== 1) throw new DataError("The record's key has no fields. Name its one column in pk.fields.");
     return { names, members: [{ schema: keySchema, value: key }] };

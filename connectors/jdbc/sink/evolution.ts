@@ -173,7 +173,7 @@ export class Evolution {
     };
     const columns = await this.#alter(table, change).catch((error: unknown) => {
       if (tried === undefined || !isRefusal(error)) throw error;
-      // In somebody else's table, the sink may well lack the right. The value is then a bad record, or is rounded with a warning.
+      // In somebody else's table, the sink may well lack the right. The value is then a bad record.
       if (!tried.isOwn) return this.#tables.describe(table);
       const wanted = tried.wider === undefined ? 'allow null' : `become ${tried.wider.type}`;
       const what = `The column ${tried.column.name} of ${quotedName(table)} must ${wanted} to take the records' values.`;

@@ -1,6 +1,6 @@
 import type { Schema, SinkRecord } from 'flotilla/connect';
 import type { SinkDialect, TableName } from '../dialect.ts';
-import type { Fields } from './values.ts';
+import { type Fields, NO_FIELDS } from './values.ts';
 
 /** What a record does to its table. A delete has only a key, and a truncation has no fields at all. */
 export interface RowChange {
@@ -8,6 +8,8 @@ export interface RowChange {
   readonly values: Fields;
   readonly keys: Fields;
 }
+
+export const TRUNCATION: RowChange = { effect: 'truncate', values: NO_FIELDS, keys: NO_FIELDS };
 
 /**
  * Maps records to tables, rows and columns. This is the only part in which Confluent's and Debezium's sinks differ. Each function may throw
@@ -25,6 +27,8 @@ export interface Mapping {
   /** Returns the values that a record gives the placeholders of `table.name.format`, exactly as it spells them. */
   namesOf(record: SinkRecord): readonly string[];
   isDelete(record: SinkRecord): boolean;
+  /** Whether the configuration's lists of fields let a topic's records write a column. */
+  mayWrite(topic: string, column: string): boolean;
   changeOf(record: SinkRecord): RowChange;
   /** Returns the fields to write, in the order of a new table's columns. If a name is repeated, its first occurrence counts. */
   orderOf(change: RowChange): readonly string[];

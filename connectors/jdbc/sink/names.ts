@@ -1,12 +1,12 @@
 /** Turns the name of a topic into that of a table. */
 import { ConnectorError } from 'flotilla/connect';
 import type { SinkDialect, TableName } from '../dialect.ts';
-import { type SinkConfig, TOPIC } from './settings.ts';
+import { type GivenConfig, TOPIC } from './settings.ts';
 
 const PART = /"((?:[^"]|"")*)"|(?:\$\{source\.\w+\}|[^.])+/g;
 
 /** @throws ConnectorError; DataError */
-export function tableNameOf(config: SinkConfig, topic: string, dialect: SinkDialect): Promise<TableName> {
+export function tableNameOf(config: GivenConfig, topic: string, dialect: SinkDialect): Promise<TableName> {
   const filled = (text: string) => text.replaceAll(TOPIC, () => topic);
   return formattedTable(config, filled, dialect);
 }
@@ -15,7 +15,7 @@ export function tableNameOf(config: SinkConfig, topic: string, dialect: SinkDial
  * Resolves `table.name.format` to a table. `filled` replaces the placeholders in one part of the format.
  * @throws ConnectorError or DataError.
  */
-export function formattedTable(config: SinkConfig, filled: (text: string) => string, dialect: SinkDialect): Promise<TableName> {
+export function formattedTable(config: GivenConfig, filled: (text: string) => string, dialect: SinkDialect): Promise<TableName> {
   const parts = [...config['table.name.format'].matchAll(PART)].flatMap(([bare, inQuotes]) => {
     if (inQuotes !== undefined) return dialect.identifierOf(filled(inQuotes.replaceAll('""', '"')), false);
     return filled(bare)

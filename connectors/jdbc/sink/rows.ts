@@ -1,9 +1,13 @@
 /** Makes a row of a record's key and its other fields. */
 import { type Data, DataError, LOGICAL, plainJson, type Schema, type SinkContext, type SinkRecord, type Value } from 'flotilla/connect';
+import { requireTopicKey } from '../../common/table-records.ts';
 import type { SinkDialect } from '../dialect.ts';
 import type { Mapping, RowChange } from './mapping.ts';
 import type { SinkConfig } from './settings.ts';
 import { COUNTED } from './values.ts';
+
+const KEY_ADVICE =
+  'Remove pk.mode and pk.fields, and write to a new table. For a table that keeps such rows on purpose, set delete.enabled=false.';
 
 /** One column's value in a row, with its Connect schema if it has one. */
 export interface Cell extends Data {
@@ -55,31 +59,27 @@ export function rowMaker(
   mapping: Mapping,
 ): (record: SinkRecord) => SinkRow {
   let layout: RowLayout | undefined;
-  let hasWarned = false;
   let hasWarnedOfTwin = false;
   const replacesNull = config['replace.null.with.default'];
+  const isMirror = config['insert.mode'] === 'upsert' && config['pk.mode'].startsWith('record_') && !config.mayKeepDeleted;
   return (record) => {
     const change = mapping.changeOf(record);
     const { effect, values, keys } = change;
     if (effect === 'truncate') return { record, effect, cells: [], key: [], byName: [] };
+    if (isMirror && (config.isCopy || effect === 'delete')) requireTopicKey(record, keys.names, KEY_ADVICE);
     if (layout?.topic !== record.topic || !areSame(values.names, layout.valueFields) || !areSame(keys.names, layout.keyFields))
       layout = buildRowLayout(record.topic, change, config, dialect, mapping);
     const cells = layout.columns.map(({ field, name, isKey, from, twin, isTimestamp }): Cell => {
       const given = (isKey ? keys : values).members[from] as Data;
       const value = given.value ?? (replacesNull ? (given.schema?.default ?? null) : null);
-      if (given.value === null && value !== null && !hasWarned) {
-        hasWarned = true;
-        warn('null', "The sink has written a field's default in place of null. To keep nulls, set replace.null.with.default=false.");
-      }
-      if (twin >= 0 && !hasWarnedOfTwin && differs(value, values.members[twin]?.value ?? null)) {
+      if (twin >= 0 && differs(value, values.members[twin]?.value ?? null)) {
+        const conflict = `The key and the value of ${record.topic} both have a field ${field}, and they differ.`;
+        if (config.isCopy) throw new DataError(`${conflict} Rename the value's with the transform ReplaceField.`);
+        if (!hasWarnedOfTwin)
+          warn(`hidden ${record.topic}`, `${conflict} The column has the key's. To store the value's too, rename it with ReplaceField.`);
         hasWarnedOfTwin = true;
-        warn(
-          `hidden ${record.topic}`,
-          `The key and the value of ${record.topic} both have a field ${field}, and they differ. The column has the key's. To store the ` +
-            "value's too, rename it with the transform ReplaceField.",
-        );
       }
-      if (value === null && isKey) throw new DataError(`The key's field ${field} is null.`);
+      if (value === null && isKey) throw new DataError(`The key's field ${field} is null, which a primary key cannot be.`);
       return { name, isKey, schema: isTimestamp ? asTimestamp(given.schema, config) : given.schema, value };
     });
     return { record, effect, cells, key: layout.key, byName: layout.byName };

@@ -1,5 +1,6 @@
 /** The configuration keys of the JDBC sink. */
 import type { ConfigOf, Problem, Settings } from 'flotilla/connect';
+import { UNAVAILABLE_VALUE } from '../../common/placeholder.ts';
 import { CONNECTION, WAITED_OUT } from '../settings.ts';
 
 // biome-ignore lint/suspicious/noTemplateCurlyInString: the original's placeholder
@@ -12,16 +13,16 @@ export const SINK = {
   'insert.mode': {
     type: 'enum',
     values: ['insert', 'upsert', 'update'],
-    default: 'insert',
+    default: null,
     importance: 'high',
-    doc: '`upsert` adds a row or changes the one with its key. `update` only changes rows. Both make repeats harmless.',
+    doc: '`upsert` adds a row or changes the one with its key. `update` only changes rows. Both make repeats harmless. Default: `upsert` for captured tables and views, and otherwise `insert`.',
   },
   'pk.mode': {
     type: 'enum',
     values: ['none', 'kafka', 'record_key', 'record_value'],
-    default: 'none',
+    default: null,
     importance: 'high',
-    doc: "Where a row's key comes from. `kafka` is the record's topic, partition and offset.",
+    doc: "Where a row's key comes from. `kafka` is the record's topic, partition and offset. Default: `record_key` if rows are changed or deleted, and otherwise `none`.",
   },
   'pk.fields': {
     type: 'list',
@@ -29,7 +30,12 @@ export const SINK = {
     importance: 'medium',
     doc: 'The fields of the key. Default: all. It names the column for a key that has no fields, and the three columns for `kafka`.',
   },
-  'delete.enabled': { type: 'boolean', default: false, importance: 'medium', doc: 'Whether a tombstone deletes the row with its key.' },
+  'delete.enabled': {
+    type: 'boolean',
+    default: null,
+    importance: 'medium',
+    doc: 'Whether a tombstone deletes the row with its key. Default: true with upserts by that key.',
+  },
   'table.name.format': {
     type: 'string',
     default: TOPIC,
@@ -37,12 +43,17 @@ export const SINK = {
     importance: 'medium',
     doc: `The table, in which \`${TOPIC}\` is the topic. A dot ends a schema's name, except between double quotes.`,
   },
-  'auto.create': { type: 'boolean', default: false, importance: 'medium', doc: 'Whether to create a missing table.' },
+  'auto.create': {
+    type: 'boolean',
+    default: null,
+    importance: 'medium',
+    doc: 'Whether to create a missing table. Default: true for captured tables and views.',
+  },
   'auto.evolve': {
     type: 'boolean',
-    default: false,
+    default: null,
     importance: 'medium',
-    doc: 'Whether to add and widen columns, and to follow a new key.',
+    doc: 'Whether to add and widen columns, and to follow a new key. Default: true for captured tables and views.',
   },
   'fields.whitelist': { type: 'list', default: [], doc: "The value's fields to write, besides those of the key. Default: all." },
   'quote.sql.identifiers': {
@@ -51,16 +62,10 @@ export const SINK = {
     default: 'always',
     doc: 'With `never`, names for PostgreSQL are put in lower case, as it does with names that have no quotes.',
   },
-  'replace.null.with.default': { type: 'boolean', default: true, doc: "Whether a null becomes the default in its field's schema." },
-  'missing.fields.mode': {
-    type: 'enum',
-    values: ['keep', 'null'],
-    default: 'keep',
-    doc: 'What an upsert or an update does to a column for which the record has no field. `null` empties it, unless it has a default.',
-  },
+  'replace.null.with.default': { type: 'boolean', default: false, doc: "Whether a null becomes the default in its field's schema." },
   'unavailable.value.placeholder': {
     type: 'string',
-    default: '__debezium_unavailable_value',
+    default: UNAVAILABLE_VALUE,
     doc: 'As in change capture. An upsert or an update leaves a column alone if its field has this value. Empty: no value is special.',
   },
   'string.output.value.column.name': {
@@ -89,14 +94,28 @@ export const SINK = {
 } as const satisfies Settings;
 
 /** The validated values of the configuration keys that {@link SINK} declares. */
-export type SinkConfig = ConfigOf<typeof SINK>;
+export type GivenConfig = ConfigOf<typeof SINK>;
 
-export function sinkProblems(config: SinkConfig): Problem[] {
+type ModeKey = 'insert.mode' | 'pk.mode' | 'delete.enabled' | 'auto.create' | 'auto.evolve';
+
+/** The configuration for one kind of records, with all defaults. See modes.ts. */
+export type SinkConfig = Omit<GivenConfig, ModeKey> & { readonly [Key in ModeKey]: NonNullable<GivenConfig[Key]> } & {
+  /** Whether the records are those of a captured table or a view. */
+  readonly isCopy: boolean;
+  /** Whether the user has left `insert.mode` to the sink. */
+  readonly choosesMode: boolean;
+  /** Whether this is a copy for which the user has chosen no key. */
+  readonly choosesKey: boolean;
+  /** Whether the user has turned deletes off, so that the table need not equal its topic. */
+  readonly mayKeepDeleted: boolean;
+};
+
+export function sinkProblems(config: GivenConfig): Problem[] {
   const { 'pk.mode': keyMode, 'insert.mode': mode, 'pk.fields': keyFields } = config;
   const problems: Problem[] = [];
-  if (mode !== 'insert' && keyMode === 'none')
+  if (mode !== undefined && mode !== 'insert' && keyMode === 'none')
     problems.push({ key: 'pk.mode', message: `insert.mode=${mode} needs a key. Set pk.mode to record_key, record_value or kafka.` });
-  if (config['delete.enabled'] && keyMode !== 'record_key')
+  if (config['delete.enabled'] && (keyMode ?? 'record_key') !== 'record_key')
     problems.push({ key: 'delete.enabled', message: 'A tombstone has only its key. Set pk.mode=record_key.' });
   if (keyMode === 'kafka' && keyFields.length !== 0 && keyFields.length !== 3)
     problems.push({ key: 'pk.fields', message: 'With pk.mode=kafka, name three columns: for the topic, the partition and the offset.' });

@@ -1,16 +1,17 @@
 /** Groups the rows of one table into statements, and keeps their order. */
 
-import { DataError, Decimal, JsonNumber, type SinkContext, type SinkRecord, type Value } from 'flotilla/connect';
-import { isChangeEvent } from '../../common/debezium/events.ts';
+import { DataError, type SinkContext, type SinkRecord, type Value } from 'flotilla/connect';
 import { placeholderTest } from '../../common/placeholder.ts';
 import { type Column, quotedName, type SinkDialect, type StatementShape, type TableName, type TextValue } from '../dialect.ts';
 import type { Columns } from './columns.ts';
+import type { Mapping } from './mapping.ts';
+import { isMarkOf } from './marks.ts';
+import { isRounded } from './rounding.ts';
 import { areSame, type Cell, type SinkRow } from './rows.ts';
 import type { SinkConfig } from './settings.ts';
 import { needsColumn } from './tables.ts';
 import { standInFor } from './unavailable.ts';
-import { digitsOf } from './values.ts';
-import { isRounded, widerTypeOf } from './widening.ts';
+import { widerTypeOf } from './widening.ts';
 
 /** Rows that one SQL statement writes. `shape` has the statement's action, table and columns. */
 export interface Statement {
@@ -19,9 +20,6 @@ export interface Statement {
   readonly unavailable: readonly string[];
   readonly rows: { readonly record: SinkRecord; readonly values: readonly TextValue[] }[];
 }
-
-/** Up to 8 bytes in Base64 with padding, as JsonConverter writes most decimals. Without padding, it cannot be told from a word. */
-const SHORT_BASE64 = /^(?:[A-Za-z0-9+/]{4}){0,2}(?:[A-Za-z0-9+/][AQgw]==|[A-Za-z0-9+/]{2}[AEIMQUYcgkosw048]=)$/;
 
 /**
  * Groups one table's rows into SQL statements, which it collects in {@link all}. A row joins the last statement if it has the same action
@@ -34,16 +32,21 @@ export class StatementBuilder {
   readonly #columns: Columns | undefined;
   readonly #config: SinkConfig;
   readonly #dialect: SinkDialect;
-  readonly #warn: SinkContext<SinkConfig>['warn'];
+  readonly #context: SinkContext<SinkConfig>;
+  readonly #mapping: Mapping;
   readonly #isPlaceholder: (value: Value) => boolean;
   /** The keys in the last statement. One upsert cannot change a row twice. */
   readonly #keys = new Set<string>();
   /** The number of characters in the last statement's values. */
   #length = 0;
+  /** The last result of {@link #clearedColumns}. Rows with the same fields share their `byName`. */
+  #cleared: { readonly layout: SinkRow['byName']; readonly columns: readonly Column[] } | undefined;
 
   /** `columns` is undefined if the table does not exist. */
-  constructor(table: TableName, columns: Columns | undefined, { config, warn }: SinkContext<SinkConfig>, dialect: SinkDialect) {
-    this.#warn = warn;
+  constructor(table: TableName, columns: Columns | undefined, context: SinkContext<SinkConfig>, dialect: SinkDialect, mapping: Mapping) {
+    const { config } = context;
+    this.#context = context;
+    this.#mapping = mapping;
     this.#table = table;
     this.#columns = columns;
     this.#config = config;
@@ -74,7 +77,6 @@ export class StatementBuilder {
       const column = this.#columns?.get(cell.name);
       if (column === undefined ? !needsColumn(cell) : column.isGenerated && !cell.isKey) continue;
       const isUnavailable = changesRow && !cell.isKey && this.#isPlaceholder(cell.value);
-      if (cell.schema === undefined && column?.type === 'text') this.#checkPlainText(cell, record);
       const text = this.#textOf(cell, column, isUnavailable);
       if (isUnavailable) unavailable.push(cell.name);
       columns.push(cell.name);
@@ -84,8 +86,8 @@ export class StatementBuilder {
     }
     if (columns.length === 0) throw new DataError('The record has only nulls, and the table has no column for them.');
     const lacksColumns = columns.length < (this.#columns?.all.length ?? 0);
-    if (changesRow && lacksColumns && this.#config['missing.fields.mode'] === 'null')
-      for (const column of this.#missingColumns(row)) {
+    if (action === 'upsert' && lacksColumns)
+      for (const column of this.#clearedColumns(row)) {
         columns.push(column.name);
         values.push(this.#dialect.valueOf({ value: null }, column));
       }
@@ -106,12 +108,24 @@ export class StatementBuilder {
     if (keyText !== undefined) this.#keys.add(keyText);
   }
 
-  /** Returns the columns that the row has no cell for, and that a new row would leave null. */
-  #missingColumns({ cells }: SinkRow): Column[] {
-    const written = new Set(cells.map(({ name }) => this.#columns?.get(name)));
-    const isFilledOtherwise = (column: Column) =>
-      column.isRequired || column.isKey || column.isSerial || column.isGenerated || column.hasDefault;
-    return (this.#columns?.all ?? []).filter((column) => !written.has(column) && !isFilledOtherwise(column));
+  /**
+   * Returns the columns that an upsert sets to null, because its record is a whole row and has no field for them. A record of plain JSON
+   * may have only some fields. So may any other topic's record, unless the table is that topic's alone.
+   */
+  #clearedColumns({ record, cells, byName }: SinkRow): readonly Column[] {
+    const columns = this.#columns;
+    if (columns === undefined) return [];
+    const isOwn = isMarkOf(this.#context, record.origin.topic, columns.mark);
+    if (!this.#config.isCopy && !(isOwn && record.valueSchema?.type === 'struct')) return [];
+    if (this.#cleared?.layout === byName) return this.#cleared.columns;
+    const written = new Set(cells.map(({ name }) => columns.get(name)));
+    // The defaults in the sink's own table are the source's. Any other default marks a column that is not from the topic.
+    const isFilledOtherwise = ({ isRequired, isKey, isSerial, isGenerated, hasDefault, hasClockDefault }: Column) =>
+      isRequired || isKey || isSerial || isGenerated || hasClockDefault || (hasDefault && !isOwn);
+    const isCleared = (column: Column) =>
+      !written.has(column) && !isFilledOtherwise(column) && this.#mapping.mayWrite(record.topic, column.name);
+    this.#cleared = { layout: byName, columns: columns.all.filter(isCleared) };
+    return this.#cleared.columns;
   }
 
   #actionOf({ effect, key }: SinkRow): StatementShape['action'] {
@@ -131,40 +145,22 @@ export class StatementBuilder {
           : 'Add it, set auto.evolve=true, or leave the field out with fields.whitelist.';
       throw new DataError(`The table ${quotedName(this.#table)} has no column ${JSON.stringify(cell.name)}. ${advice}`);
     }
-    if (!isUnavailable) this.#checkValue(cell, column);
     try {
-      return this.#dialect.valueOf(isUnavailable ? standInFor(cell, column) : cell, column);
+      const text = this.#dialect.valueOf(isUnavailable ? standInFor(cell, column) : cell, column);
+      if (!isUnavailable) this.#checkValue(cell, text, column);
+      return text;
     } catch (error) {
       throw error instanceof DataError ? new DataError(`The column ${cell.name} cannot take its field. ${error.message}`) : error;
     }
   }
 
-  /** Refuses what looks like a decimal in Base64, if the sink has chosen the column's type from a change event without a schema. */
-  #checkPlainText({ name, value }: Cell, record: SinkRecord): void {
-    if (typeof value !== 'string' || !SHORT_BASE64.test(value) || this.#columns?.mark === undefined) return;
-    if (!isChangeEvent({ schema: record.valueSchema, value: record.value })) return;
-    throw new DataError(
-      `The field ${name} seems to be a decimal or bytes in Base64, and the event has no schema to read it by. Give the source ` +
-        "value.converter.schemas.enable=true, or decimal.handling.mode=string. If it is text, remove the table's comment.",
-    );
-  }
-
-  /** Refuses a value that the database would silently turn into another, or warns if a column of decimals rounds it. */
-  #checkValue(cell: Cell, column: Column): void {
-    const { value } = cell;
-    const { name, declared } = column;
-    const hasFraction = value instanceof Decimal || value instanceof JsonNumber || (typeof value === 'number' && !Number.isInteger(value));
-    const isCut = hasFraction && (value instanceof Decimal || column.type !== 'numeric') && isRounded(digitsOf(cell) ?? '', column);
-    if (isCut && column.type === 'numeric') {
-      const place = `${name} of ${quotedName(this.#table)}`;
-      const advice = 'To keep all digits, give it a larger scale, stop the connector and delete its offsets.';
-      this.#warn(`rounded ${place}`, `The column ${place} is ${declared}, so the database has rounded some values. ${advice}`);
-      return;
-    }
-    const wider = this.#config['auto.evolve'] || this.#columns?.mark === undefined ? undefined : widerTypeOf(cell, column, true);
-    if (!isCut && (wider === undefined || wider.type === 'bytea')) return;
+  /** Refuses a value that the database would silently turn into another. */
+  #checkValue(cell: Cell, text: TextValue, column: Column): void {
+    const isFixed = this.#config['auto.evolve'] || this.#columns?.mark === undefined;
+    const wider = isFixed ? undefined : widerTypeOf(cell, column, true);
+    if (!isRounded(cell, text, column) && (wider === undefined || wider.type === 'bytea')) return;
     const advice = wider === undefined ? 'Give it a wider type.' : 'Give it a wider type, or set auto.evolve=true.';
-    throw new DataError(`The column ${name} cannot take its field. It is ${declared}, which does not hold the value. ${advice}`);
+    throw new DataError(`It is ${column.declared}, which does not hold the value. ${advice}`);
   }
 }
 

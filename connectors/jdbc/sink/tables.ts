@@ -1,8 +1,10 @@
 /** Looks up the sink's target tables on one database connection, and creates them or adds columns to them. */
 import { ConnectorError, type SinkContext } from 'flotilla/connect';
+import { requireKnownTypes } from '../../common/schemaless.ts';
+import { isCaptured } from '../../common/table-records.ts';
 import { type Connection, type NewColumn, quotedName, type TableName } from '../dialect.ts';
 import { type Columns, describeTable } from './columns.ts';
-import { keyTypesOf } from './keys.ts';
+import { isSameKey, keyTypesOf } from './keys.ts';
 import type { Mapping } from './mapping.ts';
 import { newMark, withMark } from './marks.ts';
 import type { Cell, SinkRow } from './rows.ts';
@@ -30,6 +32,8 @@ export class Tables {
   readonly #context: SinkContext<SinkConfig>;
   readonly #connection: Connection;
   readonly #known = new Map<string, Columns>();
+  /** The tables that {@link requireKey} has checked. */
+  readonly #keyed = new WeakSet<Columns>();
   readonly #seen: Set<string>;
   readonly #mapping: Mapping;
 
@@ -51,6 +55,30 @@ export class Tables {
   }
 
   /**
+   * Checks that a table is no history before the sink treats it as a copy by default. A delete would remove all versions of a row there.
+   * Call it outside of a transaction.
+   * @throws ConnectorError unless the table is missing, was made as a copy, or is unique in the rows' key
+   */
+  async requireKey(table: TableName, rows: readonly SinkRow[]): Promise<void> {
+    const { config } = this.#context;
+    const { sink } = this.#connection;
+    const key = rows.find((row) => row.key.length > 0)?.key;
+    if (!config.choosesMode || config['insert.mode'] !== 'upsert' || key === undefined) return;
+    const columns = await this.find(table);
+    if (columns === undefined || columns.mark?.exclusive || this.#keyed.has(columns)) return;
+    const primary = columns.all.filter(({ isKey }) => isKey).map(({ name }) => name);
+    const hasColumns = key.every((name) => columns.get(name));
+    const isUnique = isSameKey(key, primary, sink.identityOf) || (hasColumns && (await sink.isUnique(table, key)));
+    if (!isUnique)
+      throw new ConnectorError(
+        `The table ${quotedName(table)} has no primary key on ${key.join(', ')}, so the sink cannot keep it equal to its topic. For a ` +
+          "copy, stop the connector, drop or rename the table, and reset the connector's offsets. To append every change instead, set " +
+          'insert.mode=insert.',
+      );
+    this.#keyed.add(columns);
+  }
+
+  /**
    * Returns the table's columns, after adding those that the `written` rows need and the configuration allows. Returns undefined if there
    * is no table and no row to make one from. Call it outside of a transaction.
    */
@@ -63,6 +91,9 @@ export class Tables {
     if (found === undefined && !config['auto.create']) throw missingTable(table);
     if (found === undefined && this.#seen.has(quotedName(table))) this.#warnOfDropped(quotedName(table));
     if (found !== undefined && (hasAll(found) || !config['auto.evolve'])) return found;
+    const captured = written.filter(({ record }) => isCaptured(record));
+    const newValues = captured.flatMap(({ record, cells }) => cells.flatMap((cell) => (found?.get(cell.name) ? [] : { ...cell, record })));
+    await requireKnownTypes(this.#context, newValues);
     await this.#connection.sink.defining(table, () => this.#define(table, written));
     return this.describe(table);
   }

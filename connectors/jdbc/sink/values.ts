@@ -1,6 +1,6 @@
 /** Chooses the type of a new column, and writes a value as text that its column's type reads. The database checks that text. */
 import { type Data, DataError, Decimal, JsonNumber, LOGICAL, type Schema, type Struct, type Value } from 'flotilla/connect';
-import { isObject } from '../../common/structs.ts';
+import { isBase64, isPlainDecimal, VARIABLE_DECIMAL, variableDecimalOf } from '../../common/schemaless.ts';
 import type { ColumnType } from '../dialect.ts';
 import { dateText, floorDivide, INFINITY, parseTimestamp, timestampText, timeText, withEra, type Zone } from '../time.ts';
 import { BITS, bitLengthOf, bitsOf, structuredText } from './debezium.ts';
@@ -47,7 +47,6 @@ const MAX_PLAIN = 253_402_300_800_000n * MILLIS;
  */
 const MIN_INFINITE_DAYS = 2_146_033_979;
 
-const VARIABLE_DECIMAL = 'io.debezium.data.VariableScaleDecimal';
 export const JSON_TEXT = 'io.debezium.data.Json';
 const NAMED_TYPES = new Map<string | undefined, string>([
   [LOGICAL.decimal, 'numeric'],
@@ -83,8 +82,9 @@ const DELIMITERS = new Map(Object.entries({ box: ';', geometry: ':', geography: 
 const NUMBER_TYPES = new Set(['int2', 'int4', 'int8', 'float4', 'float8', 'numeric']);
 const INTEGER_TYPES = new Set(['int2', 'int4', 'int8']);
 const INTEGER = /^-?\d{1,19}$/;
+/** Finds a time other than midnight after a date. */
+const TIME_OF_DAY = /\d[T ](?!00:00(?::00(?:\.0+)?)?(?![:.\d]))\d\d:/;
 const WITHOUT_FIELDS = [Uint8Array, Decimal, JsonNumber, Date, Array];
-const BASE64 = /^[A-Za-z0-9+/]*={0,2}$/;
 const UTF8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** The names and values of a struct's fields, as two lists of the same length. If a name occurs twice, the last one counts. */
@@ -159,6 +159,8 @@ export function textOf(data: Data, column: ColumnType, zone: Zone): string | nul
   if (isArray && (typeof value === 'string' || value instanceof Uint8Array)) return stringOf(value);
   if (type === 'json' || type === 'jsonb') return isJsonText(data) ? stringOf(value) : formatJson(data);
   const text = bitsText(data, type) ?? structuredText(value, type) ?? scalarText(data, type, zone);
+  if (type === 'date' && TIME_OF_DAY.test(text))
+    throw new DataError('It is a date, which does not hold the time of day. Give it a wider type.');
   return decimalMark !== undefined && /^-?\d+\.\d+$/.test(text) ? text.replace('.', decimalMark) : text;
 }
 
@@ -207,19 +209,7 @@ export function digitsOf({ schema, value }: Data): string | undefined {
   if (value instanceof Decimal && value.scale === 127) return String(value).replace(/\.?0+$/, '');
   if (typeof value === 'bigint' || value instanceof Decimal) return String(value);
   if (value instanceof JsonNumber) return value.text;
-  if (value === null || (schema?.name !== VARIABLE_DECIMAL && !(schema === undefined && isPlainDecimal(value)))) return undefined;
-  const { scale, value: given } = value as Struct;
-  const bytes = typeof given === 'string' ? Buffer.from(given, 'base64') : given;
-  const decimal = bytes instanceof Uint8Array && Number.isInteger(scale) ? Decimal.fromBytes(bytes, scale as number) : undefined;
-  if (decimal === undefined) throw new DataError('The VariableScaleDecimal is incomplete, or has more than 1,000 digits.');
-  return String(decimal);
-}
-
-/** Whether a value is Debezium's VariableScaleDecimal as plain JSON has it, with its digits in Base64. */
-function isPlainDecimal(value: Value): boolean {
-  if (!isObject(value) || !Number.isInteger(value['scale']) || Object.keys(value).length !== 2) return false;
-  const digits = value['value'];
-  return typeof digits === 'string' && digits !== '' && digits.length % 4 === 0 && BASE64.test(digits);
+  return typeof value === 'object' ? variableDecimalOf({ schema, value })?.toString() : undefined;
 }
 
 function integerOf(digits: string): bigint {
@@ -247,6 +237,8 @@ function isInfinite(count: bigint, { kind }: TimeEncoding): boolean {
 /** Formats a date or time that is given as a count of units. Without `zone`, an instant is written in UTC. */
 function countText(count: bigint, counted: TimeEncoding, type: string, zone?: Zone): string {
   const micros = floorDivide(count * counted.unit, MICROS);
+  if (counted.unit === NANOS && count % MICROS !== 0n && !isInfinite(count, counted))
+    throw new DataError('The time has nanoseconds, and the database keeps microseconds. Give the field a column of type bigint.');
   if (counted.kind === 'interval') return `${micros} microseconds`;
   if (counted.kind === 'time') return timeText(micros);
   if (isInfinite(count, counted)) return count < 0n ? '-infinity' : 'infinity';
@@ -270,7 +262,7 @@ function stringOf(value: Value): string {
 function bytesOf({ schema, value }: Data): Buffer {
   if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.length);
   if (typeof value === 'string' && schema !== undefined) return Buffer.from(value);
-  if (typeof value === 'string' && value.length % 4 === 0 && BASE64.test(value)) return Buffer.from(value, 'base64');
+  if (typeof value === 'string' && isBase64(value)) return Buffer.from(value, 'base64');
   throw new DataError('The value is neither bytes nor Base64.');
 }
 

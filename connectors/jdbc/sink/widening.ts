@@ -8,7 +8,7 @@ import type { Cell } from './rows.ts';
 import { columnTypeOf, digitsOf } from './values.ts';
 
 /** The numbers that a column holds exactly. */
-type NumberRange =
+export type NumberRange =
   | { readonly kind: 'integer'; readonly bits: number; readonly isSigned: boolean }
   | { readonly kind: 'decimal'; readonly digits: number; readonly scale: number }
   | { readonly kind: 'float'; readonly isSingle: boolean };
@@ -67,13 +67,6 @@ export function widerTypeOf(cell: Cell, column: Column, isOwn: boolean): WiderTy
   return known.check?.(cell);
 }
 
-/** Whether a column of integers or decimals would round this number. MySQL does that without an error, and PostgreSQL for decimals. */
-export function isRounded(digits: string, column: Column): boolean {
-  const range = rangeOf(column);
-  if (range === undefined || range.kind === 'float') return false;
-  return (shapeOf(digits)?.scale ?? 0) > (range.kind === 'decimal' ? range.scale : 0);
-}
-
 function checkOf(cell: Cell, column: Column, isOwn: boolean): ValueCheck | undefined {
   const { type: given, isArray } = columnTypeOf(cell, cell.isKey);
   if (isArray || column.isArray) return undefined;
@@ -123,7 +116,7 @@ function bitsCheck({ schema }: Cell, column: Column, range: NumberRange | undefi
   return range && ((cell) => (holds(range, String(bitsOf(cell) ?? 0)) ? undefined : { type: 'numeric' }));
 }
 
-function rangeOf({ type, declared }: Column): NumberRange | undefined {
+export function rangeOf({ type, declared }: Column): NumberRange | undefined {
   if (type === 'float4' || type === 'float8') return { kind: 'float', isSingle: type === 'float4' || declared.startsWith('float') };
   const decimal = DECIMAL.exec(declared);
   if (decimal !== null) {
@@ -151,7 +144,7 @@ function holds(range: NumberRange, digits: string): boolean {
 }
 
 /** Returns a number's significant digits, and how many digits it needs before and after the point. Undefined unless it is finite. */
-function shapeOf(digits: string): { readonly significant: string; readonly whole: number; readonly scale: number } | undefined {
+export function shapeOf(digits: string): { readonly significant: string; readonly whole: number; readonly scale: number } | undefined {
   const [, before, after = '', exponent = 0] = /^-?(\d+)(?:\.(\d+))?(?:e([+-]?\d+))?$/i.exec(digits) ?? [];
   if (before === undefined) return undefined;
   const all = before + after;

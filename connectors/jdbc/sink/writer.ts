@@ -1,8 +1,8 @@
 /** Writes each batch in one transaction, without its bad rows. */
 import { ConnectorError, DataError, isSweepRecord, OutageError, type SinkContext, type SinkRecord } from 'flotilla/connect';
-import { openConnection } from '../database.ts';
+import { isViewRecord, KEY_COLUMN, withTextKey } from '../../common/table-records.ts';
+import type { SharedConnection } from '../database.ts';
 import { type Connection, quotedName, StatementRefusedError, type TableName } from '../dialect.ts';
-import { KeylessTableError } from './confluent.ts';
 import { Evolution } from './evolution.ts';
 import { followsKey, splitAtKeyChanges } from './keys.ts';
 import type { Mapping } from './mapping.ts';
@@ -25,13 +25,14 @@ const PASSES = ['whole', 'narrowing', 'immediate'] as const;
  * also checks deferred constraints after each statement.
  */
 type WritePass = (typeof PASSES)[number];
-type TableRows = { readonly table: TableName; readonly rows: SinkRow[] };
+/** `hasTextKey` says that a view's rows are identified by the text of their keys in this table. */
+type TableRows = { readonly table: TableName; readonly hasTextKey: boolean; readonly rows: SinkRow[] };
 /** A connection, with what the sink knows about its tables. */
 type WriterSession = { readonly connection: Connection; readonly tables: Tables; readonly evolution: Evolution };
 /**
  * The records of a batch that could not be written, with their errors. A record with `isSkipped` is reported as skipped, not as rejected.
  */
-type BadRecords = Map<SinkRecord, { readonly error: Error; readonly isSkipped?: boolean }>;
+type BadRecords = Map<SinkRecord['origin'], { readonly error: Error; readonly isSkipped?: boolean }>;
 
 /**
  * Writes batches over one connection, which it reopens after any failure. A batch's good rows are committed together or not at all, and its
@@ -43,20 +44,15 @@ export class Writer {
   readonly #runner: StatementRunner;
   readonly #seenTables = new Set<string>();
   readonly #writers: TableWriters;
+  readonly #connection: SharedConnection;
   #session: WriterSession | undefined;
 
-  private constructor(context: SinkContext<SinkConfig>, mapping: Mapping) {
+  constructor(context: SinkContext<SinkConfig>, mapping: Mapping, connection: SharedConnection) {
+    this.#connection = connection;
     this.#mapping = mapping;
     this.#context = context;
     this.#runner = new StatementRunner(context.warn);
     this.#writers = new TableWriters(context);
-  }
-
-  /** Logs in at once, so that a wrong password shows before the first record comes. */
-  static async open(context: SinkContext<SinkConfig>, mapping: Mapping): Promise<Writer> {
-    const writer = new Writer(context, mapping);
-    await writer.#connect();
-    return writer;
   }
 
   /** Writes a batch in one transaction, or in one for each key if the key changes. It retries for as long as an outage lasts. */
@@ -78,10 +74,10 @@ export class Writer {
         const bad = await this.#stage(session, rest);
         // Reject before the commit, so that a task that fails at a bad record leaves none of its batch in the tables.
         for (const record of rest) {
-          const fault = bad.get(record);
+          const fault = bad.get(record.origin);
           if (fault !== undefined) (fault.isSkipped ? skip : reject)(record, fault.error);
         }
-        rest = rest.filter((record) => !bad.has(record));
+        rest = rest.filter((record) => !bad.has(record.origin));
         await connection.query('COMMIT');
       } catch (error) {
         connection.close();
@@ -91,13 +87,9 @@ export class Writer {
     return retry(attempt, { backoffMs: Math.max(1, config['retry.backoff.ms']) });
   }
 
-  close(): void {
-    this.#session?.connection.close();
-  }
-
   async #connect() {
-    if (this.#session?.connection.isOpen) return this.#session;
-    const connection = await openConnection(this.#context, 'primary');
+    const connection = await this.#connection.get();
+    if (this.#session?.connection === connection) return this.#session;
     const tables = new Tables(this.#context, connection, this.#seenTables, this.#mapping);
     this.#session = { connection, tables, evolution: new Evolution(this.#context, connection, tables) };
     return this.#session;
@@ -131,11 +123,11 @@ export class Writer {
     const dialect = session.connection.sink;
     const setAside = (record: SinkRecord, error: unknown) => {
       if (!(error instanceof DataError)) throw error;
-      const isSkipped = error instanceof KeylessTableError;
-      if (isSkipped) this.#context.warn(`keyless ${record.origin.topic}`, error.message);
-      bad.set(record, { error, isSkipped });
+      bad.set(record.origin, { error });
     };
     const rowOf = rowMaker(this.#context, dialect, this.#mapping);
+    const add = ({ rows, hasTextKey }: TableRows, record: SinkRecord) =>
+      rows.push(rowOf(hasTextKey && isViewRecord(record) ? withTextKey(record) : record));
     const byTarget = new Map<string, TableRows>();
     const byTable = new Map<string, TableRows>();
     for (const record of records) {
@@ -143,12 +135,12 @@ export class Writer {
         const target = this.#mapping.targetOf(record);
         const known = byTarget.get(target);
         if (known !== undefined) {
-          known.rows.push(rowOf(record));
+          add(known, record);
           continue;
         }
         const table = await this.#mapping.tableOf(record, dialect);
-        const group = byTable.get(quotedName(table)) ?? { table, rows: [] };
-        group.rows.push(rowOf(record));
+        const group = byTable.get(quotedName(table)) ?? { table, hasTextKey: await this.#hasTextKey(session, table), rows: [] };
+        add(group, record);
         byTarget.set(target, group);
         byTable.set(quotedName(table), group);
       } catch (error) {
@@ -158,8 +150,10 @@ export class Writer {
     const planned: Statement[][] = [];
     for (const group of byTable.values()) {
       const { table } = group;
-      const { columns, rows } = await session.evolution.prepare(table, await this.#admit(session, group, bad));
-      const statements = new StatementBuilder(table, columns, this.#context, dialect);
+      const admitted = await this.#admit(session, group, bad);
+      await session.tables.requireKey(table, admitted);
+      const { columns, rows } = await session.evolution.prepare(table, admitted);
+      const statements = new StatementBuilder(table, columns, this.#context, dialect, this.#mapping);
       for (const row of rows) {
         try {
           statements.add(row);
@@ -172,6 +166,12 @@ export class Writer {
     return planned.flat();
   }
 
+  async #hasTextKey({ tables }: WriterSession, table: TableName): Promise<boolean> {
+    if (!this.#context.config.choosesKey) return false;
+    const columns = await tables.find(table);
+    return columns === undefined || columns.get(KEY_COLUMN) !== undefined;
+  }
+
   /** Returns the rows that belong in their table, and sets those aside whose table's name only collapses to the same. */
   async #admit({ tables }: WriterSession, { table, rows }: TableRows, bad: BadRecords): Promise<SinkRow[]> {
     const mark = (await tables.find(table))?.mark;
@@ -181,7 +181,7 @@ export class Writer {
       const target = this.#mapping.targetOf(record);
       if (last?.topic !== topic || last.target !== target)
         last = { topic, target, error: this.#writers.refusalOf(table, mark, { topic, names: this.#mapping.namesOf(record) }) };
-      if (last.error !== undefined) bad.set(record, { error: last.error });
+      if (last.error !== undefined) bad.set(record.origin, { error: last.error });
       return last.error === undefined;
     });
   }
@@ -228,7 +228,7 @@ export class Writer {
       }
       const reason = this.#context.config['trim.sensitive.log'] ? `The SQLSTATE is ${error.sqlState}.` : formatWithAdvice(error);
       const fault = new DataError(`The table ${quotedName(shape.table)} does not take the row. ${reason}`);
-      for (const { record } of rows) bad.set(record, { error: fault, isSkipped: error instanceof IncompleteRowError });
+      for (const { record } of rows) bad.set(record.origin, { error: fault, isSkipped: error instanceof IncompleteRowError });
     }
   }
 }

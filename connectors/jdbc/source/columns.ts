@@ -1,7 +1,20 @@
 /** Gives each column its schema, and reads its text. A type that Connect lacks stays the database's text. */
 import { ConnectorError, Decimal, LOGICAL, type Schema, type Struct, type Value } from 'flotilla/connect';
+import { logical } from '../../common/debezium/codec.ts';
+import { zonedTimestampCodec } from '../../common/debezium/times.ts';
 import type { ResultColumn, TextValue } from '../dialect.ts';
-import { DAY, floorDivide, INFINITE_DAYS, INFINITY, MINUS_INFINITY, parseTime, parseTimestamp, timestampText, type Zone } from '../time.ts';
+import {
+  DAY,
+  floorDivide,
+  INFINITE_DAYS,
+  INFINITY,
+  MINUS_INFINITY,
+  type ParsedTime,
+  parseTime,
+  parseTimestamp,
+  timestampText,
+  type Zone,
+} from '../time.ts';
 import type { SourceConfig } from './settings.ts';
 
 interface ColumnReader {
@@ -15,6 +28,8 @@ interface ColumnReader {
 /** The Connect schema for a query's rows, and the function that converts a row to that schema. */
 export interface RecordLayout {
   readonly schema: Schema;
+  /** Whether it turns a timestamp without a zone into an instant. */
+  readonly usesZone: boolean;
   read(row: readonly TextValue[]): Struct;
   /** Returns advice for the user if a column of this row has a value that its schema cannot hold, such as a decimal NaN. */
   hintFor(value: Struct): string | undefined;
@@ -31,6 +46,14 @@ const TIME: ColumnReader = {
   read: millisecondsOfDay,
   misfit: 'a TIME that is negative or longer than a day',
 };
+/** Connect's times and timestamps have this many digits of a second. */
+const CONNECT_DIGITS = 3;
+const ISO_INSTANT = zonedTimestampCodec(6);
+/** The times of day that Connect's type would change, as Debezium's types of text. */
+const EXACT_TIMES = new Map<string, ColumnReader>([
+  ['time', { schema: logical('string', 'time.IsoTime'), read: (text) => `${text}Z` }],
+  ['timetz', { schema: logical('string', 'time.ZonedTime'), read: (text) => text.replace(/[+-]\d\d$/, '$&:00') }],
+]);
 const READERS = new Map<string, ColumnReader>([
   ['bool', BOOLEAN],
   ['bytea', { schema: { type: 'bytes' }, read: (text) => Buffer.from(text.slice(2), 'hex') }],
@@ -64,6 +87,7 @@ export function buildRecordLayout(
   const partial = readers.filter(({ misfit }) => misfit !== undefined);
   return {
     schema: { type: 'struct', name, fields },
+    usesZone: readers.some(({ type, schema }) => type === 'timestamp' && (schema.type === 'int64' || schema === ISO_INSTANT.schema)),
     hintFor(value) {
       const column = partial.find(({ name }) => typeof value[name] === 'string');
       return column && `The column ${column.name} holds ${column.misfit}, and Connect has no such value. Add ${column.type} to text.types.`;
@@ -81,7 +105,26 @@ function readerOf(column: ResultColumn, config: SourceConfig, zone: Zone): Colum
   const { type } = column;
   if (config['text.types'].includes(type)) return TEXT;
   if (type === 'numeric') return numeric(column, config);
-  return type === 'timestamp' || type === 'timestamptz' ? timestamp(config['timestamp.granularity'], zone) : (READERS.get(type) ?? TEXT);
+  const granularity = config['timestamp.granularity'];
+  const needsExact = granularity !== 'connect_logical' && (column.scale > CONNECT_DIGITS || type === 'timetz');
+  if (type !== 'timestamp' && type !== 'timestamptz') return (needsExact ? EXACT_TIMES.get(type) : undefined) ?? READERS.get(type) ?? TEXT;
+  if (granularity === undefined && needsExact) return exactTimestamp(type, config, zone);
+  return timestamp(granularity ?? 'connect_logical', zone);
+}
+
+/** Reads a timestamp as ISO 8601 with its microseconds. It is an instant if its column or `db.timezone` gives it a zone. */
+function exactTimestamp(type: string, config: SourceConfig, zone: Zone): ColumnReader {
+  const isLocal = type === 'timestamp' && config['db.timezone'] === undefined;
+  const schema = isLocal ? logical('string', 'time.IsoTimestamp') : ISO_INSTANT.schema;
+  const inUtc = (text: string) => {
+    const reading = parseTimestamp(text);
+    return reading === undefined ? text : timestampText(instantOf(reading, zone)).replace('T', ' ');
+  };
+  return { schema, read: zone.isUtc ? ISO_INSTANT.read : (text) => ISO_INSTANT.read(inUtc(text)) };
+}
+
+function instantOf({ local, offset }: ParsedTime, zone: Zone): bigint {
+  return offset === undefined ? zone.toInstant(local) : local - offset;
 }
 
 function integer(type: Schema['type']): ColumnReader {
@@ -105,13 +148,13 @@ function numeric({ precision, scale: given }: ResultColumn, config: SourceConfig
   };
 }
 
-function timestamp(granularity: SourceConfig['timestamp.granularity'], zone: Zone): ColumnReader {
+function timestamp(granularity: NonNullable<SourceConfig['timestamp.granularity']>, zone: Zone): ColumnReader {
   const isNanos = granularity.startsWith('nanos');
   const isLogical = granularity === 'connect_logical';
   const countOf = (text: string) => {
     const reading = parseTimestamp(text);
     if (reading === undefined) return text === 'infinity' ? INFINITY : MINUS_INFINITY;
-    const micros = reading.offset === undefined ? zone.toInstant(reading.local) : reading.local - reading.offset;
+    const micros = instantOf(reading, zone);
     return isLogical ? floorDivide(micros, 1_000n) : isNanos ? micros * 1_000n : micros;
   };
   const isoOf = (text: string) => {

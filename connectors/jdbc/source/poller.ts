@@ -1,8 +1,9 @@
 /** Polls one table or query through a cursor. */
-import type { SourceBatch, SourceContext, Struct } from 'flotilla/connect';
+import { ConnectorError, type SourceBatch, type SourceContext, type Struct } from 'flotilla/connect';
 import { databaseOf } from '../database.ts';
 import type { Connection, Cursor, PollStart, Selection, TableName, TextRow } from '../dialect.ts';
 import { floorDivide, type Zone } from '../time.ts';
+import { findProblem, timestampWarning } from './checks.ts';
 import type { RecordLayout } from './columns.ts';
 import { describe, type OrderedSource, type SourceDescription } from './describe.ts';
 import { type Horizon, type HorizonSample, parseInstant } from './horizon.ts';
@@ -10,7 +11,6 @@ import { OffsetCheck } from './offset-check.ts';
 import { boundText, buildOffset, parseId, parsePollStart, partitionsOf } from './offsets.ts';
 import type { TypedOrder } from './order.ts';
 import type { SourceConfig } from './settings.ts';
-import { hiddenRowsWarning, timestampWarning } from './warnings.ts';
 
 /** What the pollers of one task share. */
 export interface Session {
@@ -94,7 +94,8 @@ export class Poller {
     const isThorough = context.clock.monotonicMs() - this.#checkedAt >= context.config['table.poll.interval.ms'];
     if (isThorough) {
       this.#checkedAt = context.clock.monotonicMs();
-      context.warn(`hidden ${title}`, await hiddenRowsWarning(connection.source, this.#table, described));
+      const problem = await findProblem(connection.source, this.#table, described, context.config, zone);
+      if (problem !== undefined) throw new ConnectorError(problem.message, { key: problem.key });
     }
     if (order === undefined) return yield* this.#readAll(described);
     const shape = { ...described, order };

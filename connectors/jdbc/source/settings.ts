@@ -128,8 +128,8 @@ export const SOURCE = {
       'nanos_string',
       'nanos_iso_datetime_string',
     ],
-    default: 'connect_logical',
-    doc: "The form of timestamps in records. Connect's logical type has only milliseconds. The others keep microseconds.",
+    default: null,
+    doc: 'The form of timestamps in records. `connect_logical` cuts them, and times of day, to milliseconds. Default: that for a column with up to three digits of a second, and otherwise ISO 8601.',
   },
   'text.types': {
     type: 'list',

@@ -1,12 +1,12 @@
-import { defineSource, type Problem } from 'flotilla/connect';
+import { defineSource, type Findings } from 'flotilla/connect';
 import { loginProblems, openConnection, urlProblems } from '../database.ts';
 import { Zone } from '../time.ts';
+import { checkAtCreation } from './checks.ts';
 import { Horizon } from './horizon.ts';
 import { offsetProblem } from './offsets.ts';
 import { Poller } from './poller.ts';
 import { queryOf, SOURCE, sourceProblems } from './settings.ts';
 import { divideTables, tablesOf } from './tables.ts';
-import { creationWarnings } from './warnings.ts';
 
 export const jdbcSource = defineSource({
   name: 'jdbc-source',
@@ -17,12 +17,12 @@ export const jdbcSource = defineSource({
   check: (config) => [...urlProblems(config), ...sourceProblems(config)],
   async validate(context) {
     const { mode, 'late.commit.wait.ms': waitMs } = context.config;
-    let warnings: Problem[] = [];
+    let found: Findings = {};
     const problems = await loginProblems(context, async (connection) => {
       if (mode !== 'bulk' && waitMs !== 0) await connection.source.openTransactions(false);
-      warnings = await creationWarnings(connection, context.config);
+      found = await checkAtCreation(connection, context.config);
     });
-    return { problems, warnings };
+    return problems.length > 0 ? problems : found;
   },
   checkOffset: offsetProblem,
   // Only tables can be previewed, because a user's query may call a function that writes.

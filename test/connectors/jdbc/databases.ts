@@ -17,18 +17,27 @@ export interface Server {
   newDatabase(statements: string): Promise<Database>;
 }
 
+const withoutUnset = (config: Partial<GivenConfig>) =>
+  Object.fromEntries(Object.entries(config).filter(([, value]) => value !== undefined)) as GivenConfig;
+
 /** Starts a worker beside a new database. The connector `c` reads the table or the topic `t`. */
 export async function startOn(server: Server, statements: string) {
   const database = await server.newDatabase(statements);
   const kit = await startConnect({ plugins: [jdbcSink, jdbcSource] });
   const { connect, until, values, task } = kit;
-  const sourceConfig = { 'connector.class': 'jdbc-source', 'table.whitelist': 't', 'poll.interval.ms': 50, ...database.config };
+  const sourceConfig = {
+    'connector.class': 'jdbc-source',
+    'table.whitelist': 't',
+    'poll.interval.ms': 50,
+    'db.timezone': 'UTC',
+    ...database.config,
+  };
   return {
     ...kit,
     ...database,
     sink: (config: GivenConfig, name = 'c') =>
       connect.create(name, { 'connector.class': 'jdbc-sink', topics: 't', ...database.config, ...config }),
-    source: (config: GivenConfig) => connect.create('c', { ...sourceConfig, ...config }),
+    source: (config: Partial<GivenConfig>) => connect.create('c', withoutUnset({ ...sourceConfig, ...config })),
     sourceWarnings: async (config: GivenConfig) =>
       (await connect.validate({ ...sourceConfig, ...config })).warnings.map(({ key, message }) => `${key}: ${message}`).join('\n'),
     hasRows: (query: string, expected: readonly string[]) => until(async () => expect(await database.rows(query)).toEqual(expected)),

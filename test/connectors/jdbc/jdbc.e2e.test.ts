@@ -23,7 +23,7 @@ it('copies new and changed rows from one table to another', async () => {
   await expectRows('SELECT id, price FROM copy ORDER BY id', ['2|NULL', '9007199254740993|12345678901234567890.12']);
   await sql('UPDATE orders SET price = 0.1, changed = now() WHERE id = 2');
   await expectRows('SELECT price FROM copy WHERE id = 2', ['0.10']);
-  expect(await rows(columnsOf('copy'))).toEqual(['id bigint NOT NULL', 'price numeric', 'changed timestamp without time zone NOT NULL']);
+  expect(await rows(columnsOf('copy'))).toEqual(['id bigint NOT NULL', 'price numeric', 'changed timestamp with time zone NOT NULL']);
 });
 
 it('writes plain JSON in order, and keeps a bad row as a dead letter', async () => {

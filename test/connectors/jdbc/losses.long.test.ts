@@ -88,11 +88,9 @@ describeSourceQuestions<Place & SourcePlace>({
   },
 });
 
-it('the source says that row security hides rows', async () => {
-  const { source, sourceWarnings, warns } = await startOn(postgresql, `${NUMBERED} ALTER TABLE t ENABLE ROW LEVEL SECURITY`);
-  expect(await sourceWarnings({ mode: 'bulk' })).toMatch(/^connection.user: .*BYPASSRLS/);
-  await source({ mode: 'bulk' });
-  await warns(/BYPASSRLS/);
+it('the source refuses a table whose row security may hide rows', async () => {
+  const { source } = await startOn(postgresql, `${NUMBERED} ALTER TABLE t ENABLE ROW LEVEL SECURITY`);
+  await expect(source({ mode: 'bulk' })).rejects.toThrow(/BYPASSRLS/);
 });
 
 it("the source reads on if it may not ask for the server's timeline", async () => {

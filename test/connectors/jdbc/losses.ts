@@ -64,16 +64,14 @@ function testValues(server: Server): void {
     await warns(NOTHING);
   });
 
-  it('writes bits, leaves a generated column to the database, and warns when it replaces a null', async () => {
-    const { send, sink, hasRows, warns } = await startOn(
-      server,
-      'CREATE TABLE t (n int, g int GENERATED ALWAYS AS (2 * n) STORED, b bit(12))',
-    );
+  it('writes bits, leaves a generated column to the database, and replaces a null only on request', async () => {
+    const { send, sink, hasRows } = await startOn(server, 'CREATE TABLE t (n int, g int GENERATED ALWAYS AS (2 * n) STORED, b bit(12))');
     const bits = { type: 'bytes', name: 'io.debezium.data.Bits', parameters: { length: '12' } };
     await send('t', [change(1, envelope({ n: [{ type: 'int32', default: 4 }, null], g: [{ type: 'int32' }, 8], b: [bits, 'MQE='] }))]);
-    await sink({ 'value.converter.replace.null.with.default': false });
-    await hasRows("SELECT n, g FROM t WHERE b = b'000100110001'", ['4|8']);
-    await warns(/replace\.null\.with\.default=false/);
+    await sink({});
+    await hasRows("SELECT n, g FROM t WHERE b = b'000100110001'", ['NULL|NULL']);
+    await sink({ 'replace.null.with.default': true }, 'replacing');
+    await hasRows('SELECT n, g FROM t WHERE n IS NOT NULL', ['4|8']);
   });
 }
 
@@ -82,7 +80,7 @@ function testRefusals(server: Server): void {
     const table = `CREATE TABLE t (topic varchar(9), part int, pos bigint, n decimal(3, 1), doc json, PRIMARY KEY (topic, part, pos));
       INSERT INTO t VALUES ('t', 0, 0, 1.3, '[1]'), ('t', 0, 2, 9, NULL)`;
     const { send, sink, hasRows, failure } = await startOn(server, table);
-    await send('t', ['{"n":1.26,"doc":[1]}', '{"n":2,"doc":null}']);
+    await send('t', ['{"n":1.30,"doc":[1]}', '{"n":2,"doc":null}']);
     await sink({ ...TOLERANT, 'pk.mode': 'kafka', 'pk.fields': 'topic,part,pos' });
     await hasRows('SELECT n FROM t ORDER BY pos', ['1.3', '2.0', '9.0']);
     await send('t', ['{"n":3}']);
@@ -209,21 +207,33 @@ function testOffsets(server: Server): void {
 function testTimes(server: Server): void {
   const type = localTime(server);
 
+  const UNSET = { ...BY_TIME, 'db.timezone': undefined };
+  const local = new Date(Date.now() + 5.4 * 3_600_000).toISOString().slice(0, 19);
+  const tableWith = (rule: string) =>
+    `CREATE TABLE t (id int PRIMARY KEY, at ${type}(0) NOT NULL ${rule}); INSERT INTO t VALUES (1, '${local}')`;
+
   it.each([
-    ['the server', 'DEFAULT CURRENT_TIMESTAMP', /from the server.*Set db.timezone/],
-    ['the application', '', /in the future.*Set db.timezone/],
-  ])('names db.timezone if %s writes local times', async (_, fallback, warning) => {
-    const local = new Date(Date.now() + 5.4 * 3_600_000).toISOString().slice(0, 19);
-    const table = `CREATE TABLE t (id int PRIMARY KEY, at ${type}(0) NOT NULL ${fallback}); INSERT INTO t VALUES (1, '${local}')`;
-    const { source, sourceWarnings, warns, hasIds } = await startOn(server, table);
-    expect(await sourceWarnings(BY_TIME)).toMatch(/^db.timezone: The server's time zone is/);
-    await source(BY_TIME);
-    await warns(warning);
-    const right = { ...BY_TIME, 'db.timezone': 'Asia/Kolkata' };
-    expect(await sourceWarnings(right)).toBe('');
-    await source(right);
+    ['is not set', '', UNSET],
+    ['is not set, for a column that is only read', '', { ...UNSET, ...BY_ID }],
+    ["contradicts the clock that fills the table's column", 'DEFAULT CURRENT_TIMESTAMP', BY_TIME],
+  ])('refuses a server in another zone if db.timezone %s', async (_, rule, config) => {
+    const { source, hasIds } = await startOn(server, tableWith(rule));
+    await expect(source(config)).rejects.toThrow(/the server is in .*Set db.timezone/);
+    await source({ ...config, 'db.timezone': 'Asia/Kolkata' });
     await hasIds([1]);
-    await warns(NOTHING);
+  });
+
+  it('stops at a table that gets such times later', async () => {
+    const { source, run, failure } = await startOn(server, '');
+    await source({ ...UNSET, 'table.poll.interval.ms': 100 });
+    await run(tableWith(''));
+    expect(await failure()).toMatch(/the server is in .*Set db.timezone/);
+  });
+
+  it('obeys db.timezone for times that the application writes, and warns if they are in the future', async () => {
+    const { source, warns } = await startOn(server, tableWith(''));
+    await source(BY_TIME);
+    await warns(/in the future.*Set db.timezone/);
   });
 
   it.each(['Asia/Kolkata', 'America/Lima', '+03:00'])('runs a query in the zone %s', async (zone) => {
@@ -239,23 +249,23 @@ function testTimes(server: Server): void {
     });
     await until(async () => (await cluster.records('t')).length > 0);
     const { at } = JSON.parse((await cluster.records('t'))[0]?.value ?? '');
-    expect(at).toSatisfy((ms: number) => before <= ms && ms <= Date.now());
+    expect(Date.parse(at)).toSatisfy((ms: number) => before <= ms && ms <= Date.now());
   });
 
-  it('names the key that makes a copy equal, and then it is', async () => {
-    const [types, values] = server.isMysql
-      ? ['c timestamp(6) NULL, d time', "'2024-10-27 00:30:00.000001', '-838:59:59'"]
-      : ['c timestamptz, d timetz', "'2024-10-27 00:30:00.000001Z', '10:00+02'"];
-    const columns = `(id int PRIMARY KEY, a ${type}(6), b time(6), ${types})`;
-    const tables = `CREATE TABLE t ${columns}; CREATE TABLE copy ${columns};
+  it.each([{ 'db.timezone': undefined }, { 'text.types': 'time,timetz,timestamp,timestamptz' }])(
+    'makes an equal copy of times with %j',
+    async (config) => {
+      const [types, values] = server.isMysql
+        ? ['c timestamp(6) NULL, d time(6)', "'2024-10-27 00:30:00.000001', '-838:59:59'"]
+        : ['c timestamptz, d timetz', "'2024-10-27 00:30:00.000001Z', '10:00+02'"];
+      const columns = `(id int PRIMARY KEY, a ${type}(6), b time(6), ${types})`;
+      const tables = `CREATE TABLE t ${columns}; CREATE TABLE copy ${columns};
       INSERT INTO t VALUES (1, '2024-03-31 02:30:00.000001', '10:00:00.000001', ${values})`;
-    const { source, sink, sourceWarnings, rows, hasRows, hasIds } = await startOn(server, tables);
-    const advised = /a of \w+\.t loses its microseconds.*set text.types=(.*)\.$/.exec(await sourceWarnings(BY_ID))?.[1] ?? '';
-    const config = { ...BY_ID, 'text.types': advised, 'db.timezone': 'Europe/Berlin' };
-    expect(await sourceWarnings(config)).toBe('');
-    await source(config);
-    await hasIds([1]);
-    await sink({ 'table.name.format': 'copy' }, 'out');
-    await hasRows('SELECT * FROM copy', await rows('SELECT * FROM t'));
-  });
+      const { source, sink, rows, hasRows, cluster, until } = await startOn(server, tables);
+      await source({ ...BY_ID, ...config, 'value.converter.schemas.enable': true });
+      await until(async () => (await cluster.records('t')).length > 0);
+      await sink({ 'table.name.format': 'copy' }, 'out');
+      await hasRows('SELECT * FROM copy', await rows('SELECT * FROM t'));
+    },
+  );
 }

@@ -59,8 +59,8 @@ describe('a record with a schema', () => {
         note: [{ type: 'string', default: "it's \\ $1" }, null],
       }),
     ]);
-    await sink({ ...AUTO, 'value.converter.replace.null.with.default': false });
-    await expectRows('TABLE t', [`1|[{"price": 12.34}]|{"1": "AP8="}|{12.34}|it's \\ $1`]);
+    await sink(AUTO);
+    await expectRows('TABLE t', [`1|[{"price": 12.34}]|{"1": "AP8="}|{12.34}|NULL`]);
     expect(await rows(columnsOf('t'))).toEqual(['id smallint NOT NULL', 'items jsonb', 'byNumber jsonb', 'prices numeric[]', 'note text']);
     await sql('INSERT INTO t (id) VALUES (2)');
     await send([envelope({ id: [{ type: 'int8' }, 3], added: [{ type: 'double', optional: false }, 0.5] })]);
@@ -118,17 +118,18 @@ describe('keys', () => {
     await expectRows('SELECT id::int, n FROM t ORDER BY id', expected);
   });
 
-  it("can be some of the key's fields, beside some of the value's", async () => {
-    const { sink, send, rows, expectRows } = await start();
+  it("can be some of the key's fields, beside some of the value's, but a tombstone cannot delete by those", async () => {
+    const { sink, send, rows, expectRows, connect } = await start();
     const key = { b: 'x', a: 1, c: true };
     await send([
       [key, { n: 1, secret: 1 }],
       [{ ...key, a: 2 }, { n: 2 }],
-      [key, null],
     ]);
     await sink({ ...UPSERT, ...AUTO, 'pk.fields': 'b,a', 'fields.whitelist': 'n', 'delete.enabled': true });
-    await expectRows('TABLE t', ['2|2|x']);
+    await expectRows('TABLE t ORDER BY n', ['1|1|x', '2|2|x']);
     expect(await rows("SELECT pg_get_constraintdef(oid) FROM pg_constraint WHERE conname = 't_pkey'")).toEqual(['PRIMARY KEY (b, a)']);
+    await send([[{ ...key, c: false }, null]]);
+    expect(await connect.failure('out')).toContain('identifies rows by b, a');
   });
 
   it('can be the coordinates, and an insert then ignores a repeat', async () => {

@@ -203,7 +203,7 @@ describe('tables', () => {
     await source({ ...PLAIN, mode: 'timestamp', 'timestamp.columns.mapping': '.*\\.t:[changed|made],other:[at]', 'db.timezone': 'GMT+2' });
     await until(async () => expect(await values()).toHaveLength(2));
     await sql("ALTER TABLE t ADD note text; UPDATE t SET changed = '2021-01-01Z', note = 'new' WHERE id = 1");
-    const changed = { id: 1, made: Date.parse('2020-01-01T00:00+02:00'), changed: Date.parse('2021-01-01Z'), note: 'new' };
+    const changed = { id: 1, made: '2019-12-31T22:00:00.000000Z', changed: '2021-01-01T00:00:00.000000Z', note: 'new' };
     await until(async () => expect((await values()).slice(2)).toEqual([changed]));
   });
 

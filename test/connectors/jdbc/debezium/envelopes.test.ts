@@ -1,6 +1,6 @@
 import { Decimal, type Schema, type SinkRecord, type Value } from 'flotilla/connect';
 import { expect, test } from 'vitest';
-import { envelopeOf } from '../../../../connectors/jdbc/debezium/events.ts';
+import { envelopeOf } from '../../../../connectors/common/debezium/events.ts';
 
 const ROW = { id: 1 };
 const source = { table: 't' };

@@ -17,7 +17,8 @@ const CHANGES = [
   ...[event('c', 4, n(4)), event('c', 5, { ...n(5), added: [TEXT, 'new'] })],
 ];
 const UPDATED = [...CHANGES, event('u', 2, n(6))];
-const BASIC = { 'schema.evolution': 'basic' };
+/** Debezium's defaults, which make a history of the changes. */
+const BASIC = { 'schema.evolution': 'basic', 'insert.mode': 'insert', 'truncate.enabled': false };
 
 function runsFor(isPostgresql: boolean): { readonly config: GivenConfig; readonly records: readonly Sent[] }[] {
   const typed = { ...TYPED, ...(!isPostgresql && { shape: OF_MYSQL['shape'] as Columns[string] }) };

@@ -206,14 +206,11 @@ describe.each(KINDS)('with %s, the sink', (kind) => {
     await hasRows('SELECT a, b FROM t ORDER BY id', ['1|1', '100|100.00']);
   });
 
-  it.each([
-    ['keep', '1|2|old|7'],
-    ['null', '1|2|NULL|7'],
-  ])('with missing.fields.mode=%s, treats a column without a field so', async (mode, expected) => {
+  it("clears a column without a field in the user's table, unless it has a default", async () => {
     const { sink, add, hasRows } = await start('CREATE TABLE t (id int PRIMARY KEY, a int, gone varchar(9), own int DEFAULT 7)');
     await add(change('c', id(1), { a: [INT, 1], gone: [TEXT, 'old'] }), change('u', id(1), { a: [INT, 2] }));
-    await sink({ 'missing.fields.mode': mode });
-    await hasRows('SELECT id, a, gone, own FROM t', [expected]);
+    await sink();
+    await hasRows('SELECT id, a, gone, own FROM t', ['1|2|NULL|7']);
   });
 
   it("widens only the numbers in the user's table, and keeps their rules", async () => {
@@ -354,26 +351,25 @@ describe('the sink', () => {
   it.each([
     ["Debezium's", undefined],
     ["Confluent's", CONFLUENT],
-  ])('skips a table without a key in %s flavour, and continues with the others', async (_, base) => {
-    const { sink, add, hasRows, warning, losses } = await start();
-    await add(change('r', null, id(5)), change('d', null, id(5)), change('c', id(1)));
+  ])('stops at a table without a key in %s flavour', async (_, base) => {
+    const { sink, add, connect } = await start();
+    await add({ ...change('r', null, id(5)), headers: { '__debezium.context.connectorName': 'mysql' } });
     await sink({}, base);
-    await hasRows(IDS, ['1']);
-    await warning(/table without a key/);
-    await losses(/skipped 2 records/);
+    expect(await connect.failure('c', '30s')).toContain('table without a key');
   });
 
-  it('refuses a decimal in Base64 from an event without a schema', async () => {
+  const plain = { 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false };
+
+  it.each(['BOI=', 'AeI/'])("makes no column for %s from another Debezium's event without a schema", async (price) => {
     const { sink, add, connect, rows } = await start();
-    await add({ key: '{"id":1}', value: '{"op":"c","source":{},"after":{"id":1,"price":"BOI="}}' });
-    await sink({ 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false });
-    expect(await connect.failure('c', '30s')).toContain('The field price seems to be a decimal');
+    await add({ key: '{"id":1}', value: `{"op":"c","source":{},"after":{"id":1,"price":"${price}"}}` });
+    await sink(plain);
+    expect(await connect.failure('c', '30s')).toContain('field price may be text, or a decimal');
     expect(await rows(IDS)).toEqual([]);
   });
 
   it('takes op, source and after for columns, the key for the identity, and a decimal of plain JSON for a number', async () => {
     const { sink, add, hasRows, warning } = await start();
-    const plain = { 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false };
     await add(
       { key: '{"id":1}', value: '{"id":1,"op":"d","source":{"a":1},"after":{"b":2}}' },
       { key: '{"id":2}', value: '{"id":1,"op":"edit","source":{},"after":null,"price":{"scale":2,"value":"BOI="}}' },

@@ -34,7 +34,7 @@ test('older and tuning keys are accepted', async () => {
 });
 
 test.each([
-  [{ 'insert.mode': 'upsert' }, 'primary.key.mode', /needs a key/],
+  [{ 'insert.mode': 'upsert', 'primary.key.mode': 'none' }, 'primary.key.mode', /needs a key/],
   [{ 'delete.enabled': 'true', 'primary.key.mode': 'kafka' }, 'delete.enabled', /record_key/],
   [{ 'field.include.list': 'a', 'field.exclude.list': 'b' }, 'field.exclude.list', /either/],
   [{ 'connection.username': '' }, 'connection.url', /Set connection\.username\./],

@@ -37,11 +37,11 @@ describe.each(KINDS)('with %s, the sink', (kind) => {
       ]);
   });
 
-  it('warns when a column that it may not widen has fewer digits than a value', async () => {
-    const { add, sink, warns } = await start('CREATE TABLE t (id INT PRIMARY KEY, price DECIMAL(10, 1))');
+  it('stops when a column that it may not widen has fewer digits than a value', async () => {
+    const { add, sink, connect } = await start('CREATE TABLE t (id INT PRIMARY KEY, price DECIMAL(10, 1))');
     await add(event('c', 1, { price: [decimal(2), 'AeI/'] }));
     await sink({ ...COPY, ...T, 'schema.evolution': 'none' });
-    await warns(/The column price of .* has rounded/);
+    expect(await connect.failure('c', '30s')).toMatch(/The column price .* does not hold the value/);
   });
 });
 
@@ -53,18 +53,19 @@ describe('the sink', () => {
     const { add, sink, hasRows, losses } = await start('CREATE TABLE t (id int, n int)');
     const ddl = JSON.stringify(struct({ ddl: [TEXT, 'DROP TABLE t'] }, 'io.debezium.connector.mysql.SchemaChangeValue'));
     await add(event('c', 1, n(1)), event('d', 1), tombstone(1), event('t', 0), ddl, event('u', 1, n(2)));
-    await sink(T);
+    await sink({ ...T, 'insert.mode': 'insert' });
     await hasRows('SELECT * FROM t ORDER BY n', ['1|1', '1|2']);
     await losses(/\b3 records/);
   });
 
-  it.each(['record_value', 'record_header'])('deletes by %s, and counts only a tombstone without its delete', async (mode) => {
+  it.each(['record_value', 'record_header'])('deletes by %s, and counts only a tombstone that lacks the key', async (mode) => {
     const { add, sink, hasRows, losses } = await start();
     const records = [1, 2].map((id) => ({ ...event('c', id, n(id)), headers: { id: `${id}`, other: 'x' } }));
     await add(...records, { ...event('d', 1), headers: { id: '1' } }, tombstone(1), tombstone(2));
     await sink({ ...COPY, ...T, 'primary.key.mode': mode, 'primary.key.fields': 'id' });
-    await hasRows(ROWS, ['2|2']);
-    await losses(/\b1 record/);
+    await add({ ...event('c', 3, n(3)), headers: { id: '3' } });
+    await hasRows(ROWS, mode === 'record_value' ? ['3|3'] : ['2|2', '3|3']);
+    await losses(...(mode === 'record_value' ? [] : [/\b1 record/]));
   });
 
   it("names tables by the event's source, whose dots choose no schema", async () => {
@@ -127,11 +128,10 @@ describe('the sink', () => {
   it("gives its advice in Debezium's keys", async () => {
     const { add, sink, validate, connect } = await start('CREATE TABLE t (id int)');
     const missing = { key: 'collection.name.format', message: expect.stringContaining('set schema.evolution=basic') };
-    expect(await validate({})).toMatchObject({ problems: [], warnings: [missing] });
+    expect(await validate({ 'schema.evolution': 'none' })).toMatchObject({ problems: [], warnings: [missing] });
     expect(await validate({ 'schema.evolution': 'validate-only' })).toMatchObject({ problems: [missing] });
-    expect((await validate({ ...COPY, 'delete.enabled': false })).warnings).toMatchObject([{ key: 'delete.enabled' }]);
     await add(event('c', 1, n(1)));
-    await sink(T);
+    await sink({ ...T, 'insert.mode': 'insert', 'schema.evolution': 'none' });
     expect(await connect.failure('c', '30s')).toContain('set schema.evolution=basic, or leave the field out with field.exclude.list');
     await sink({ ...COPY, ...T });
     await expect.poll(() => connect.failure('c', '30s')).toContain('Check primary.key.fields');
