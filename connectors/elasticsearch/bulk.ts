@@ -2,18 +2,20 @@
 import { ConnectorError, DataError, OutageError, type SinkContext } from 'flotilla/connect';
 import { type BulkAction, formatAction, pathOf } from './action.ts';
 import type { ActionOutcome, Conflicts } from './conflicts.ts';
+import type { CopyMappings } from './copy-mappings.ts';
 import type { Indices } from './indices.ts';
 import type { PositionIds } from './position-ids.ts';
 import { type Answer, type BulkItemResult, blamesDocument, isTemporary, reasonOf, type Server } from './server.ts';
 import { type Config, MAX_REQUEST_BYTES } from './settings.ts';
 
 /**
- * What a sink task uses to write documents: the client, the creator of indices, the builder of document ids from offsets, and the resolver
- * of version conflicts.
+ * What a sink task uses to write documents: the client, the creators of indices and mappings, the builder of document ids from offsets, and
+ * the resolver of version conflicts.
  */
 export interface SinkState {
   readonly server: Server;
   readonly indices: Indices;
+  readonly mappings: CopyMappings;
   readonly positionIds: PositionIds;
   readonly conflicts: Conflicts;
 }
@@ -46,11 +48,12 @@ export async function sendAll(context: SinkContext<Config>, cluster: SinkState, 
 }
 
 async function send(context: SinkContext<Config>, cluster: SinkState, actions: readonly BulkAction[]): Promise<void> {
-  const { server, indices, positionIds } = cluster;
+  const { server, indices, mappings, positionIds } = cluster;
   let pending = actions;
   const refusal = await retrying(context, async () => {
     for (let isFirst = true; ; isFirst = false) {
       await indices.prepare(pending);
+      await mappings.prepare(pending);
       pending = await positionIds.separate(pending);
       // Stop if the partition was reassigned. A retry with a raised version could overwrite what the partition's new task has written.
       if (context.isStale()) throw new OutageError('A partition has moved to another task.');
@@ -98,7 +101,7 @@ async function settle(context: SinkContext<Config>, cluster: SinkState, answers:
   for (const answer of answers) {
     const { action, outcome, error } = answer;
     cluster.positionIds.observe(action, answer);
-    if (error?.type === NO_INDEX) cluster.indices.forget(action.target.index);
+    if (error?.type === NO_INDEX) for (const cache of [cluster.indices, cluster.mappings]) cache.forget(action.target.index);
     if (outcome === 'done' && held.size === 0) continue;
     if (outcome === 'failed') throw new ConnectorError(`${describe(answer)} ${ADVICE}`);
     if (outcome === 'malformed') refuse(context, action, describe(answer));

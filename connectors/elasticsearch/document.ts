@@ -1,5 +1,7 @@
 /** Turns a value with a schema into a document, and the schema into a mapping that fits such documents. */
 import { DataError, type Dictionary, type List, LOGICAL, plainJson, type Schema, type Struct, type Value } from 'flotilla/connect';
+import { VARIABLE_DECIMAL, variableDecimalOf } from '../common/schemaless.ts';
+import { formatTemporal, INFINITE_DAYS, INFINITE_MICROS, type TemporalType, temporalOf, toMicros } from '../common/temporal.ts';
 
 /** How a record's value is converted to an Elasticsearch document. */
 export interface DocumentOptions {
@@ -12,11 +14,19 @@ export interface DocumentOptions {
   readonly compactsMaps: boolean;
   /** True if a null in an optional field stays null. If false, the field's default replaces it. */
   readonly keepsNulls: boolean;
-  /** Called when a field's default replaces a null in an optional field. */
-  readonly onDefault?: (() => void) | undefined;
+  /** True for the rows of a table or a view under their whole key. Their times are ISO 8601, and their mapping takes every value. */
+  readonly isCopy: boolean;
 }
 
 const TYPES = { boolean: 'boolean', int8: 'byte', int16: 'short', int32: 'integer', int64: 'long', float: 'float', double: 'double' };
+/**
+ * The mapping for a copy whose records have no schema. The server would map a sum of 35 as an integer, and then find 12.5 as 12. It would
+ * also map a text that looks like a date as one, and then refuse all others.
+ */
+export const PLAIN_COPY_MAPPING: Struct = {
+  date_detection: false,
+  dynamic_templates: ['long', 'double'].map((found) => ({ [found]: { match_mapping_type: found, mapping: { type: 'double' } } })),
+};
 const TEXT = { type: 'text', fields: { keyword: { type: 'keyword', ignore_above: 256 } } };
 
 /**
@@ -28,7 +38,9 @@ export function documentOf(schema: Schema | undefined, given: Value | undefined,
   if (schema === undefined) return given ?? null;
   const value = given ?? defaultOf(schema, form);
   if (value === null) return null;
-  if (given === null && schema.optional) form.onDefault?.();
+  if (schema.name === VARIABLE_DECIMAL) return variableDecimalOf({ schema, value }) ?? null;
+  const temporal = form.isCopy ? temporalOf(schema) : undefined;
+  if (temporal !== undefined) return timeText(temporal, value);
   switch (schema.type) {
     case 'struct': {
       const fieldOf = (name: string) => (Object.hasOwn(value as Struct, name) ? (value as Struct)[name] : null);
@@ -55,15 +67,31 @@ export function documentOf(schema: Schema | undefined, given: Value | undefined,
   }
 }
 
+/** Formats a date or a time as ISO 8601. A count that has no such text, or finer units than microseconds, stays a number. */
+function timeText(temporal: TemporalType, value: Value): Value {
+  if (temporal.unit === undefined || (typeof value !== 'number' && typeof value !== 'bigint')) return value;
+  const { micros, isRounded } = toMicros(value, temporal.unit);
+  const isInfinite =
+    temporal.type === 'date' ? INFINITE_DAYS.some((days) => days === value) : micros >= INFINITE_MICROS || micros <= -INFINITE_MICROS;
+  if (isInfinite) return value < 0 ? '-infinity' : 'infinity';
+  return (isRounded ? undefined : formatTemporal(temporal, micros)) ?? value;
+}
+
 /** Builds the index mapping for a schema. `outer` has the enclosing schemas, to stop at a recursion. */
 export function mappingOf(schema: Schema | undefined, form: DocumentOptions, outer: readonly Schema[] = []): Struct {
   if (schema === undefined || outer.includes(schema)) return { type: 'object' };
   const inner = (each: Schema | undefined) => mappingOf(each, form, [...outer, schema]);
   const scalar = (type: string) => ({
     type,
+    // The document then keeps a value that cannot be searched for, such as NaN or the date `infinity`.
+    ...(form.isCopy && ['date', 'float', 'double'].includes(type) && { ignore_malformed: true }),
     ...(defaultOf(schema, form) !== null && { null_value: documentOf(schema, schema.default, form) }),
   });
-  if (schema.name === LOGICAL.decimal) return scalar('double');
+  const temporal = form.isCopy ? temporalOf(schema) : undefined;
+  if (temporal !== undefined) return scalar(temporal.type === 'time' ? 'keyword' : 'date');
+  // A mapping cannot change, but the source's column may become a bigint.
+  if (form.isCopy && schema.type.startsWith('int')) return scalar('long');
+  if (schema.name === LOGICAL.decimal || schema.name === VARIABLE_DECIMAL) return scalar('double');
   if (schema.name === LOGICAL.date || schema.name === LOGICAL.time || schema.name === LOGICAL.timestamp) return scalar('date');
   switch (schema.type) {
     case 'struct':

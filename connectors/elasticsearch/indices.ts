@@ -1,7 +1,7 @@
 /** Creates each index or data stream before its first record, and gives it a mapping if it has none. */
 import { ConnectorError, plainJson } from 'flotilla/connect';
 import type { BulkAction } from './action.ts';
-import { mappingOf } from './document.ts';
+import { mappingOf, PLAIN_COPY_MAPPING } from './document.ts';
 import type { Answer, Server } from './server.ts';
 import { type Config, isDataStream } from './settings.ts';
 
@@ -21,12 +21,16 @@ export class Indices {
 
   async prepare(actions: readonly BulkAction[]): Promise<void> {
     for (const { target, record, verb } of actions) {
-      const schema = target.form.isMapped && verb !== 'delete' && record.valueSchema?.type === 'struct' ? record.valueSchema : undefined;
       const known = this.#known.get(target.index);
-      if (known === true || (known === false && schema === undefined)) continue;
-      await this.#prepare(target.index, schema && plainJson(undefined, mappingOf(schema, target.form)));
+      if (known === true) continue;
+      const { form } = target;
+      const ofSchema = record.valueSchema?.type === 'struct' ? record.valueSchema : undefined;
+      const isMapped = form.isMapped && verb !== 'delete' && (ofSchema !== undefined || form.isCopy);
+      if (known === false && !isMapped) continue;
+      const mapping = isMapped ? plainJson(undefined, ofSchema ? mappingOf(ofSchema, form) : PLAIN_COPY_MAPPING) : undefined;
+      await this.#prepare(target.index, mapping);
       if (this.#known.size >= MAX_REMEMBERED) this.#known.clear();
-      this.#known.set(target.index, schema !== undefined);
+      this.#known.set(target.index, isMapped);
     }
   }
 
@@ -58,6 +62,6 @@ export class Indices {
   }
 }
 
-function demand({ status, json, summary }: Answer, what: string, advice: string): void {
+export function demand({ status, json, summary }: Answer, what: string, advice: string): void {
   if (status !== 200 || json === undefined) throw new ConnectorError(`${what}: ${summary}. ${advice}`);
 }

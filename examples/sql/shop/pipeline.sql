@@ -45,6 +45,5 @@ CREATE SINK CONNECTOR IF NOT EXISTS `shop-search` WITH (
   'topics' = 'sales',
   'transforms' = 'id',
   'transforms.id.type' = 'org.apache.kafka.connect.transforms.ExtractField$Key',
-  'transforms.id.field' = 'city',
-  'behavior.on.null.values' = 'delete'
+  'transforms.id.field' = 'city'
 );

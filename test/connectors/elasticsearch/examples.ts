@@ -48,13 +48,13 @@ export const ORDER = JSON.stringify({
 }).replace('"ID"', '9007199254740993');
 
 export const ORDER_DOCUMENT =
-  '{"id":9007199254740993,"name":"a\\nb","count":1,"share":0.1,"price":12.34,"day":"2022-01-08","at":1700000000000,"raw":"AQI=",' +
+  '{"id":9007199254740993,"name":"a\\nb","count":null,"share":0.1,"price":12.34,"day":"2022-01-08","at":1700000000000,"raw":"AQI=",' +
   '"tags":{"new":true},"sizes":[{"key":1,"value":2.5}],"lines":[{"n":1}]}';
 
 export const ORDER_PROPERTIES = {
   id: { type: 'long' },
   name: { type: 'text', fields: { keyword: { type: 'keyword', ignore_above: 256 } } },
-  count: { type: 'short', null_value: 1 },
+  count: { type: 'short' },
   share: { type: 'float' },
   price: { type: 'double' },
   day: { type: 'date' },

@@ -128,7 +128,10 @@ describe('documents', () => {
     async (config) => {
       const { run, done, sent, reasons } = await start();
       const longest = 'é'.repeat(256);
-      await run([...keyed(`${longest}x`, longest), '{}', { key: 'a', value: '[1]' }, { key: 'a', value: null }], config);
+      await run([...keyed(`${longest}x`, longest), '{}', { key: 'a', value: '[1]' }, { key: 'a', value: null }], {
+        ...config,
+        'behavior.on.null.values': 'fail',
+      });
       await done({ records: 1, deadLetters: 4 });
       expect(sent()).toEqual([[`index ${longest}@1`]]);
       expect(await reasons()).toEqual(
@@ -304,12 +307,12 @@ describe('requests', () => {
   });
 });
 
-it("accepts Aiven's class, with its keys and its default for tombstones", async () => {
+it("accepts Aiven's class, with its keys, and applies tombstones", async () => {
   const { run, done, sent } = await start();
   const aiven = { 'connector.class': 'io.aiven.kafka.connect.opensearch.OpensearchSinkConnector', 'index.write.method': 'upsert' };
   await run([...keyed('a'), { key: 'a', value: null }], aiven);
   await done({ records: 2 });
-  expect(sent()).toEqual([['update a']]);
+  expect(sent()).toEqual([['update a', 'delete a']]);
 });
 
 it('says what is wrong with a configuration', async () => {

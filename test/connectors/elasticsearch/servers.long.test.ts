@@ -148,9 +148,9 @@ describe.each(['OpenSearch', 'Elasticsearch'] as const)('%s', (kind) => {
   ])('stores and finds a null as its default only if replace.null.with.default is true: %s', async (replaces, document, count) => {
     const { run, done, call, documents, index } = await start(kind);
     const schema = { type: 'struct', fields: [{ field: 'paid', type: 'boolean', optional: true, default: false }] };
-    const config = { 'value.converter.replace.null.with.default': false, 'replace.null.with.default': replaces };
+    const config = replaces ? { 'replace.null.with.default': true } : {};
     await run([{ key: 'a', value: JSON.stringify({ schema, payload: { paid: null } }) }], config);
-    await done({ records: 1, ...(replaces && { warnings: [expect.stringContaining('replace.null.with.default=false')] }) });
+    await done({ records: 1 });
     expect(await documents(index)).toEqual({ a: document });
     expect(await call('GET', `/${index}/_count?q=paid:false`)).toMatchObject({ count });
   });
