@@ -37,14 +37,15 @@ const KEYS: readonly (readonly [RegExp, keyof Config])[] = [
   [/DB index/, 'redis.database'],
 ];
 
-/** One connection, which never reconnects: after an outage, the worker starts the task again. It dials only addresses that are allowed. */
+/** One connection, which never reconnects. It dials only addresses that are allowed. */
 export class Connection {
   readonly #context: Context<Config>;
   readonly #place: string;
   readonly #library: typeof import('@redis/client');
   #client: Client | undefined;
   #send: (command: Command) => Promise<unknown> = () => Promise.reject(new Error('The connection is not open.'));
-  #sendToPrimaries = (command: Command): Promise<unknown>[] => [this.#send(command)];
+  /** Returns a function for each primary, which sends it a command. */
+  #primaries = (): ((command: Command) => Promise<unknown>)[] => [this.#send];
   #tellsRole = true;
 
   private constructor(context: Context<Config>, { name, port }: Host, library: typeof import('@redis/client')) {
@@ -80,20 +81,42 @@ export class Connection {
     return this.#within('redis.operation.timeout.ms', Promise.all(commands.map(this.#send)));
   }
 
-  /** Resolves once the writes are on a primary, and on `redis.wait.replicas` of its replicas. @throws as {@link run} does */
+  /** Resolves once the writes are on the primaries. @throws as {@link run} does */
   async write(commands: readonly Command[]): Promise<void> {
-    const { 'redis.wait.replicas': wanted, 'redis.operation.timeout.ms': timeoutMs } = this.#context.config;
     // The role is checked in the same pipeline. The server answers in order, so it reports the role that it has after the writes.
     await Promise.all([this.run(commands), this.#requirePrimary()]);
-    if (wanted === 0) return;
-    const counts = await this.#runOnPrimaries(['WAIT', String(wanted), String(timeoutMs >> 1)]);
-    const least = Math.min(...counts.map(Number));
-    if (least < wanted) throw new OutageError(`${this.#place} has the writes on ${least} replicas, and redis.wait.replicas is ${wanted}.`);
+  }
+
+  /** Waits until this many replicas have the writes. A list has a number for each primary. @throws as {@link run} does */
+  async waitForReplicas(wanted: number | readonly number[]): Promise<void> {
+    const wantedAt = (at: number) => (typeof wanted === 'number' ? wanted : (wanted[at] ?? 0));
+    if (this.#primaries().every((_, at) => wantedAt(at) === 0)) return;
+    const timeoutMs = this.#context.config['redis.operation.timeout.ms'] >> 1;
+    const counts = await this.#runOnPrimaries((at) => ['WAIT', String(wantedAt(at)), String(timeoutMs)]);
+    const short = counts.findIndex((count, at) => Number(count) < wantedAt(at));
+    if (short < 0) return;
+    throw new OutageError(
+      `${this.#place} has the writes on ${counts[short]} replicas, and the sink waits for ${wantedAt(short)}. If a replica is gone for ` +
+        'good, restart the task, or lower redis.wait.replicas.',
+    );
+  }
+
+  /** Returns each primary's replication id, and the number of its replicas that are online. @throws as {@link run} does */
+  async replication(): Promise<{ readonly id: string; readonly replicas: number }[]> {
+    const infos = await this.#runOnPrimaries(() => ['INFO', 'replication']).catch((cause: unknown) => {
+      if (!(cause instanceof ConnectorError) || cause instanceof LoginError) throw cause;
+      const advice = 'Let the user run INFO and WAIT, or set redis.wait.replicas to their number.';
+      throw new ConnectorError(`${this.#place} does not tell the sink its replicas. ${advice}`, { key: 'redis.wait.replicas', cause });
+    });
+    return infos.map(String).map((info) => ({
+      id: /^master_replid:(\w+)/m.exec(info)?.[1] ?? '',
+      replicas: info.match(/^slave\d+:.*\bstate=online\b/gm)?.length ?? 0,
+    }));
   }
 
   /** Returns what the primaries answer to `INFO`, or nothing if the user may not ask. */
   async info(): Promise<string> {
-    return (await this.#runOnPrimaries(['INFO']).catch(unlessRefused)).join('\n');
+    return (await this.#runOnPrimaries(() => ['INFO']).catch(unlessRefused)).join('\n');
   }
 
   close(): void {
@@ -112,8 +135,10 @@ export class Connection {
       throw new OutageError(`${this.#place} is a replica. Add its primary to redis.hosts.`);
   }
 
-  #runOnPrimaries(command: Command): Promise<unknown[]> {
-    return this.#within('redis.operation.timeout.ms', Promise.all(this.#sendToPrimaries(command)));
+  /** Sends each primary the command that `commandOf` returns for its index. */
+  #runOnPrimaries(commandOf: (at: number) => Command): Promise<unknown[]> {
+    const answers = this.#primaries().map((send, at) => send(commandOf(at)));
+    return this.#within('redis.operation.timeout.ms', Promise.all(answers));
   }
 
   async #toServer(host: Host): Promise<void> {
@@ -139,7 +164,7 @@ export class Connection {
     const cluster = this.#library.createCluster({ RESP: 2, rootNodes, defaults: this.#options(), nodeAddressMap });
     this.close();
     this.#send = (command) => cluster.sendCommand(command[1], false, command);
-    this.#sendToPrimaries = (command) => cluster.masters.map(async (node) => (await cluster.nodeClient(node)).sendCommand(command));
+    this.#primaries = () => cluster.masters.map((node) => async (command) => (await cluster.nodeClient(node)).sendCommand(command));
     await this.#connect(cluster);
   }
 

@@ -29,10 +29,9 @@ export const SETTINGS = {
   'redis.password': { type: 'password', default: null, importance: 'high', doc: "The user's password." },
   'redis.wait.replicas': {
     type: 'int',
-    default: 0,
+    default: null,
     min: 0,
-    importance: 'medium',
-    doc: 'How many replicas must have a batch before it counts as stored. With 0, a failover can lose the last writes.',
+    doc: 'How many replicas must have a batch before it counts as stored. With 0, a failover can lose the last writes. Default: all that the task has seen.',
   },
   'redis.operation.timeout.ms': { type: 'int', default: 10_000, min: 100, doc: 'The time for a batch, in milliseconds.' },
   'redis.socket.connect.timeout.ms': { type: 'int', default: 10_000, min: 1, doc: 'The time to connect and log in, in milliseconds.' },

@@ -1,7 +1,9 @@
 /** A sink that sets and deletes Redis keys. It is compatible with Jeremy Custenborder's RedisSinkConnector. */
 import { ConnectorError, convertEach, DataError, defineSink, messageContent, type Problem, type SinkRecord } from 'flotilla/connect';
+import { isTableRecord, refuseRekeyed } from '../common/table-records.ts';
 import { type Command, Connection } from './connection.ts';
-import { type Config, SETTINGS } from './settings.ts';
+import { SETTINGS } from './settings.ts';
+import { Writer } from './writer.ts';
 
 interface Change {
   readonly key: string | Buffer;
@@ -17,35 +19,32 @@ export const redisSink = defineSink({
   doc: "Sets each record's key to its value in Redis. A tombstone deletes the key.",
   config: SETTINGS,
   guarantee: 'exactly-once',
+  keepsTables: true,
   async validate(context) {
     const connection = await Connection.open(context);
     try {
       await connection.run([['PING']]);
       if (!connection.isCluster) for (const name of ['MSET', 'DEL']) await checkRight(connection, name);
-      return { warnings: warningsOf(context.config, await connection.info()) };
+      if (context.config['redis.wait.replicas'] === undefined) await connection.replication();
+      return { warnings: warningsOf(await connection.info()) };
     } finally {
       connection.close();
     }
   },
   batchSize: () => BATCH_SIZE,
-  open: (context) => Connection.open(context),
-  async write(records, context, connection) {
-    await connection.write(commandsOf(convertEach(records, context, changeOf), connection.isCluster));
+  open: (context) => new Writer(context).open(),
+  async write(records, context, writer) {
+    const isCluster = context.config['redis.client.mode'] === 'Cluster';
+    await writer.write(commandsOf(convertEach(records, context, changeOf), isCluster));
   },
-  close: (connection) => connection.close(),
+  close: (writer) => writer.close(),
 });
 
-/** Warns of server settings with which Redis can lose confirmed writes. */
-function warningsOf(config: Config, info: string): Problem[] {
-  const warnings: Problem[] = [];
-  if (/^maxmemory_policy:allkeys/m.test(info) && /^maxmemory:[1-9]/m.test(info))
-    warnings.push({
-      key: 'redis.hosts',
-      message: 'Redis evicts keys when it is full. To keep all, set its maxmemory-policy to noeviction.',
-    });
-  if (/^connected_slaves:[1-9]/m.test(info) && config['redis.wait.replicas'] === 0)
-    warnings.push({ key: 'redis.wait.replicas', message: 'A failover can lose the last writes. Set this to the number of replicas.' });
-  return warnings;
+/** Warns if Redis is set up as a cache, which drops keys. */
+function warningsOf(info: string): Problem[] {
+  const evicts = /^maxmemory_policy:allkeys/m.test(info) && /^maxmemory:[1-9]/m.test(info);
+  const message = 'Redis evicts keys when it is full. To keep all, set its maxmemory-policy to noeviction.';
+  return evicts ? [{ key: 'redis.hosts', message }] : [];
 }
 
 /** Checks the right to run a command, by queueing it in a transaction that is discarded. A refusal of the sample key is ignored. */
@@ -62,7 +61,9 @@ async function checkRight(connection: Connection, name: string): Promise<void> {
   await connection.run([['DISCARD']]).catch(() => {});
 }
 
-function changeOf({ keySchema, key, valueSchema, value }: SinkRecord): Change {
+function changeOf(record: SinkRecord): Change {
+  const { keySchema, key, valueSchema, value } = record;
+  if (record.isRekeyed && (value === null || isTableRecord(record))) refuseRekeyed(record);
   if (key === null) throw new DataError('The record has no key. Give it one with the transforms ValueToKey and ExtractField.');
   return { key: argumentOf(messageContent(keySchema, key)), value: value === null ? null : argumentOf(messageContent(valueSchema, value)) };
 }

@@ -57,7 +57,9 @@ it('validation names a missing right, a missing database, a wrong mode and a for
   await redis.aclSetUser('writer', ['on', '>pw', '~own:*', '+@connection', '+@transaction', '+@write']);
   const { problems } = await startConnect({ plugins: [redisSink], allowedHosts: [`127.0.0.1:${port()}`] });
   expect(await problems({ ...config, 'redis.username': 'setter', 'redis.password': 'pw' })).toMatch(/^redis.username: .*'del'/);
-  expect(await problems({ ...config, 'redis.username': 'writer', 'redis.password': 'pw' })).toBe('');
+  const writer = { ...config, 'redis.username': 'writer', 'redis.password': 'pw' };
+  expect(await problems(writer)).toMatch(/^redis.wait.replicas: .*Let the user run INFO/);
+  expect(await problems({ ...writer, 'redis.wait.replicas': 0 })).toBe('');
   expect(await problems({ ...config, 'redis.database': 99 })).toMatch(/^redis.database: .*out of range/);
   expect(await problems({ ...config, 'redis.client.mode': 'Cluster' })).toMatch(/^redis.client.mode: .*cluster support disabled/);
   expect(await problems({ ...config, 'redis.hosts': `127.0.0.1:${port() + 1}` })).toContain('flotilla.connect.allowed.hosts');
@@ -163,10 +165,10 @@ it.each(['yes', 'no'])('the sink finds the primary among its hosts, also after a
   expect(await replica.client.get('b')).toBe('2');
 });
 
-it('with redis.wait.replicas, a failover to a replica that lags loses nothing', async () => {
+it.each([{}, { 'redis.wait.replicas': 1 }])('with %j, a failover to a replica that lags loses nothing', async (keys) => {
   const { primary, replica, config, connect, send, done, until, task } = await startPair();
   await send('records', [{ key: 'a', value: '1' }]);
-  await connect.create('c', { ...config, 'redis.wait.replicas': 1, 'redis.operation.timeout.ms': 2_000 });
+  await connect.create('c', { ...config, ...keys, 'redis.operation.timeout.ms': 2_000 });
   await done({ records: 1 });
   await replica.promote();
   await send('records', [{ key: 'b', value: '2' }]);
@@ -176,9 +178,18 @@ it('with redis.wait.replicas, a failover to a replica that lags loses nothing', 
   expect(await replica.client.mGet(['a', 'b'])).toEqual(['1', '2']);
 });
 
-it('validation warns of eviction, and of replicas that the sink does not wait for', async () => {
+it('validation warns of eviction', async () => {
   const { primary, config, connect } = await startPair();
-  expect((await connect.validate({ ...config, 'redis.wait.replicas': 1 })).warnings).toEqual([]);
+  expect((await connect.validate(config)).warnings).toEqual([]);
   await primary.client.configSet({ maxmemory: '1gb', 'maxmemory-policy': 'allkeys-lru' });
-  expect((await connect.validate(config)).warnings.map(({ key }) => key)).toEqual(['redis.hosts', 'redis.wait.replicas']);
+  expect((await connect.validate(config)).warnings.map(({ key }) => key)).toEqual(['redis.hosts']);
+});
+
+it('a view whose key a transform has cut is refused', async () => {
+  const { redis, config } = await prepare();
+  const { connect, send } = await startConnect({ plugins: [redisSink], defaults: {} });
+  await send('records', [{ key: '{"id":1,"name":"a"}', value: '{"id":1,"name":"a"}', headers: { 'flotilla.view': '1_a' } }]);
+  const transform = { transforms: 'k', 'transforms.k.type': 'ExtractField$Key', 'transforms.k.field': 'id' };
+  await connect.create('c', { ...config, ...transform, 'key.converter': 'JsonConverter' });
+  expect([await connect.failure('c'), await redis.dbSize()]).toEqual([expect.stringContaining('dropped a part of the key'), 0]);
 });
