@@ -15,7 +15,9 @@ import {
   LoginError,
   OutageError,
   retryAfterMs,
+  type Schema,
 } from 'flotilla/connect';
+import { fractionColumnsOf, parseScales, type Scales } from './numbers.ts';
 import { type Config, configWarnings, originOf, plainName, privateKeyOf } from './settings.ts';
 
 export interface ChannelStatus {
@@ -37,6 +39,8 @@ interface IngestLogin {
 const TOKEN_MS = 30 * 60_000;
 /** The timeout of a request. The SQL API answers 202 after 45 s. */
 const TIMEOUT_MS = 60_000;
+/** How long a table's columns are cached. Snowflake adds columns by itself. */
+const COLUMNS_MS = 10_000;
 const NO_SUCH_OBJECT = '002003';
 /** The statuses that mean a channel is gone or invalid, or that its pipe has failed over to another server. */
 const CHANNEL_LOST = [404, 409, 410];
@@ -51,6 +55,8 @@ export class Account {
   readonly #origin: string;
   /** The name of each prepared table's pipe, as it appears in URLs. */
   readonly #pipes = new Map<string, string>();
+  /** The scales of the tables without a pipe of their own. Such a pipe may cast the fields. */
+  readonly #scales = new Map<string, { readonly scales: Scales; readonly untilMs: number }>();
   #ingest: { readonly untilMs: number; readonly login: Promise<IngestLogin> } | undefined;
 
   constructor(context: Context<Config>) {
@@ -82,22 +88,35 @@ export class Account {
 
   /**
    * Creates the table if it is missing, and chooses the pipe through which rows are sent. That is the user's pipe with the table's name, if
-   * there is a suitable one, or else the table's default pipe `TABLE-STREAMING`.
+   * there is a suitable one, or else the table's default pipe `TABLE-STREAMING`. `schema` is that of the first record.
    */
-  async prepareTable(table: string): Promise<void> {
+  async prepareTable(table: string, schema: Schema | undefined): Promise<void> {
     if (this.#pipes.has(table)) return;
     const name = `${this.#qualified()}.${quoted(table)}`;
-    await this.#ensureTable(table, name);
+    await this.#ensureTable(table, name, schema);
     const own = await this.#sql(`DESCRIBE PIPE ${name}`);
     const pipe = own === undefined || FROM_STAGE.test(own.join()) ? `${table}-STREAMING` : table;
+    if (pipe !== table) this.#scales.set(table, { scales: new Map(), untilMs: Number.NEGATIVE_INFINITY });
     this.#pipes.set(table, plainName(table) === table ? pipe : encodeURIComponent(quoted(pipe).toWellFormed()));
   }
 
+  /** Returns the scales of a prepared table's columns, as of a few seconds ago. */
+  async scalesOf(table: string): Promise<Scales> {
+    const known = this.#scales.get(table);
+    const nowMs = this.#context.clock.monotonicMs();
+    if (known === undefined || nowMs < known.untilMs) return known?.scales ?? new Map();
+    const columns = await this.#sql(`DESCRIBE TABLE ${this.#qualified()}.${quoted(table)}`);
+    const scales = parseScales(columns ?? []);
+    this.#scales.set(table, { scales, untilMs: nowMs + COLUMNS_MS });
+    return scales;
+  }
+
   /** Creates a table if it is missing. It checks first, because a role may write to a table without the right to create one. */
-  async #ensureTable(table: string, name: string): Promise<void> {
+  async #ensureTable(table: string, name: string, schema: Schema | undefined): Promise<void> {
     const { config, log } = this.#context;
     if ((await this.#sql(`DESCRIBE TABLE ${name}`)) !== undefined) return;
-    const columns = `RECORD_METADATA VARIANT${config['snowflake.enable.schematization'] ? '' : ', RECORD_CONTENT VARIANT'}`;
+    const content = config['snowflake.enable.schematization'] ? fractionColumnsOf(schema) : ['RECORD_CONTENT VARIANT'];
+    const columns = ['RECORD_METADATA VARIANT', ...content].join(', ');
     const created = await this.#sql(`CREATE TABLE IF NOT EXISTS ${name} (${columns}) ENABLE_SCHEMA_EVOLUTION = TRUE ERROR_LOGGING = TRUE`);
     if (created === undefined)
       throw new ConnectorError(`${this.place} shows this role no schema ${this.#qualified()}. Check snowflake.schema.name.`);

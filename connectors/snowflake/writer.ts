@@ -14,6 +14,7 @@ import {
 } from 'flotilla/connect';
 import type { Account } from './account.ts';
 import { Channel } from './channel.ts';
+import { requireExact, type Scales } from './numbers.ts';
 import { MAX_REQUEST_BYTES, rowOf } from './rows.ts';
 import { type Config, tableOf } from './settings.ts';
 
@@ -42,13 +43,28 @@ export class Writer {
     const rows = convertEach(records, this.#context, (record) =>
       record.value === null && config['behavior.on.null.values'] === 'ignore'
         ? void this.#context.ignore(record, IGNORED_TOMBSTONE)
-        : { row: rowOf(record, this.#context), channel: this.#channelOf(record) },
+        : { record, row: rowOf(record, this.#context), channel: this.#channelOf(record) },
     );
     const closed = new Map<Channel, number>();
     for (const { row, channel } of rows) if (!channel.isOpen && !closed.has(channel)) closed.set(channel, row.offset);
-    for (const { table } of closed.keys()) await retry(() => this.#account.prepareTable(table));
+    const scales = new Map<string, Scales>();
+    for (const { record, channel } of rows) {
+      const { table } = channel;
+      if (scales.has(table)) continue;
+      await retry(() => this.#account.prepareTable(table, record.valueSchema));
+      const hasColumns = config['snowflake.enable.schematization'];
+      scales.set(table, hasColumns ? await retry(() => this.#account.scalesOf(table)) : new Map());
+    }
     await concurrently([...closed], REQUESTS, ([channel, from]) => retry(() => channel.open(from)));
-    for (const { row, channel } of rows) channel.add(row);
+    for (const { record, row, channel } of rows) {
+      try {
+        requireExact(record, scales.get(channel.table) as Scales);
+      } catch (error) {
+        this.#context.reject(record, error as Error);
+        continue;
+      }
+      channel.add(row);
+    }
   }
 
   async flush(): Promise<void> {

@@ -10,6 +10,8 @@ import { text } from 'node:stream/consumers';
 import { jwtVerify } from 'jose';
 
 interface Table {
+  /** The names and types of the columns of numbers that the table was created with. */
+  readonly declared: readonly string[][];
   readonly lines: string[];
   /** The JSON type of each column. `object` is VARIANT, which takes everything. */
   readonly columns: Map<string, string>;
@@ -154,7 +156,12 @@ export class SnowflakeMock implements AsyncDisposable {
     if (verb === 'DESCRIBE PIPE')
       return this.pipes.has(name) ? [200, { data: [['', name, 'LOGS', 'GATEWAY', this.pipes.get(name)]] }] : MISSING;
     const columns = new Map(Array.from(statement.matchAll(/(\w+) VARIANT/g), ([, column = '']) => [column, 'object']));
-    if (verb.startsWith('CREATE') && !this.tables.has(name)) this.tables.set(name, { lines: [], columns, channels: new Map() });
+    const declared = Array.from(statement.matchAll(/"(\w+)" (DOUBLE|NUMBER\(\d+, \d+\))/g), ([, column = '', type = '']) => [
+      column,
+      type.replace(' ', ''),
+    ]);
+    if (verb.startsWith('CREATE') && !this.tables.has(name)) this.tables.set(name, { lines: [], columns, declared, channels: new Map() });
+    if (verb === 'DESCRIBE TABLE') return [200, { data: this.tables.get(name)?.declared }];
     if (verb.startsWith('DROP')) this.tables.delete(name);
     return [200, { data: verb.startsWith('SELECT') ? this.linesOf(name).map((line) => [String(JSON.parse(line).id)]) : [] }];
   }

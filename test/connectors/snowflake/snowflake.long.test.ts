@@ -273,3 +273,15 @@ it.each(['running', 'down'])('counts a row that Snowflake leaves out while the w
   if (state === 'down') await cluster.clock.advance('10s').then(() => connect.startWorker(1));
   await done({ skipped: 1, warnings: [expect.stringContaining('1 rows of T from t-0 so far: Failed to cast')] });
 });
+
+it("a new table's columns hold their fields' fractions, and a number that its column would round is a bad record", async () => {
+  const { create, send, mock, has, connect } = await start();
+  const price = { field: 'price', type: 'bytes', name: 'org.apache.kafka.connect.data.Decimal', parameters: { scale: '2' } };
+  const schema = { type: 'struct', fields: [{ field: 'id', type: 'int32' }, price, { field: 'share', type: 'double' }] };
+  await send('t', [JSON.stringify({ schema, payload: { id: 1, price: 'A+g=', share: 1 } }), '{"id":2,"price":1.25,"share":0.123}']);
+  await create({ 'value.converter.schemas.enable': '' });
+  await has(1, 2);
+  expect(mock.tables.get('T')?.declared.map(String)).toEqual(['PRICE,NUMBER(38,2)', 'SHARE,DOUBLE']);
+  await send('t', ['{"id":3,"price":1.255}']);
+  expect(await connect.failure('c')).toContain('The column price has 2 digits after the point');
+});
