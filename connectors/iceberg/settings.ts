@@ -12,6 +12,7 @@ import {
   unsupported,
   urlProblem,
 } from 'flotilla/connect';
+import { UNAVAILABLE_VALUE } from '../common/placeholder.ts';
 import { sseTypeProblem, usesKms } from './catalog/encryption.ts';
 import { locationProblem } from './catalog/locations.ts';
 import { isGlue, isSigV4Type } from './catalog/signing.ts';
@@ -36,21 +37,19 @@ const TABLES = {
   },
   'iceberg.tables.auto-create-enabled': {
     type: 'boolean',
-    default: false,
-    importance: 'high',
-    doc: 'Creates a missing table and its namespace.',
+    default: null,
+    doc: 'Creates a missing table and its namespace. Default: true, unless the records name their tables (`iceberg.tables.dynamic-enabled`).',
   },
   'iceberg.tables.evolve-schema-enabled': {
     type: 'boolean',
-    default: false,
-    importance: 'high',
+    default: true,
     doc: 'Adds columns, gives them types that hold new values, and makes them optional. Otherwise a field without a column is left out, and counted.',
   },
   'iceberg.tables.upsert-mode-enabled': {
     type: 'boolean',
-    default: false,
+    default: null,
     importance: 'high',
-    doc: "A record replaces the row with its key, and a tombstone deletes it. Debezium's change events need no such key.",
+    doc: 'A record replaces the row with its key, and a tombstone deletes it. Default: true for captured tables and views.',
   },
   'iceberg.tables.default-id-columns': {
     type: 'list',
@@ -114,7 +113,7 @@ const TABLES = {
   },
   'unavailable.value.placeholder': {
     type: 'string',
-    default: '__debezium_unavailable_value',
+    default: UNAVAILABLE_VALUE,
     doc: 'What the source sends for a large value that an update left alone. The row keeps its value then.',
   },
   'iceberg.tables.schema-case-insensitive': ignored('A field without a column of its exact name takes one that differs only in case.'),
@@ -240,6 +239,10 @@ export function tableConfigOf(config: Config, table: string) {
     partitionBy: own('partition-by') ?? config['iceberg.tables.default-partition-by'],
     branch: own('commit-branch') || config['iceberg.tables.default-commit-branch'] || 'main',
   };
+}
+
+export function createsTables(config: Config): boolean {
+  return config['iceberg.tables.auto-create-enabled'] ?? !config['iceberg.tables.dynamic-enabled'];
 }
 
 export function configProblems(config: Config): Problem[] {

@@ -2,6 +2,7 @@
 import { type Data, DataError, type Schema, type SinkRecord, type Struct } from 'flotilla/connect';
 import { formatNames } from '../../common/names.ts';
 import { isObject } from '../../common/structs.ts';
+import { KEY_COLUMN } from '../../common/table-records.ts';
 import type { Datum, Field, Row, TableSchema } from '../format/schema.ts';
 import type { RowData } from './changes.ts';
 import { type AlterationListener, createConverter, IGNORE_ALTERATIONS, MisfitError, StructConverter } from './convert.ts';
@@ -9,8 +10,6 @@ import { createFieldFinder } from './evolution.ts';
 import { findField, type KeyColumn, keyFieldsOf, type TableKey } from './key-columns.ts';
 import { findMetadataColumn } from './metadata-column.ts';
 
-/** The name of the id column for a primitive record key, such as a string, if no other column is configured as the id. */
-const KEY_COLUMN = '_key';
 const ID_KEY = 'iceberg.tables.default-id-columns';
 const NO_SCHEMA: Schema = { type: 'struct' };
 
@@ -67,6 +66,11 @@ export class RowMapping {
     this.#chosenIds = chosenIds;
   }
 
+  /** The id columns that the configuration names. */
+  get chosenIds(): readonly string[] {
+    return this.#chosenIds;
+  }
+
   /** Whether the configuration names the id columns. */
   get hasChosenIds(): boolean {
     return this.#chosenIds.length > 0;
@@ -96,7 +100,7 @@ export class RowMapping {
     if (names.length !== ids.length || !names.every((name) => ids.some(({ id }) => id === this.#columnOfKeyField(name)?.id)))
       throw new DataError(
         `The record's key has ${formatNames(names)}, but the table's rows are identified by ${formatNames(ids.map(({ name }) => name))}. If the ` +
-          `source's primary key has changed, name its columns in ${ID_KEY}.`,
+          "source's key has changed, give the table those identifier fields, or write to a new table.",
       );
     this.#matchingKeys = key.schema;
     return ids;

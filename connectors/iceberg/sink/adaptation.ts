@@ -1,8 +1,11 @@
 /** Adapts a table to a record that does not fit it: its key, its columns and their types. */
-import { DataError, type Schema, type SinkContext, type SinkRecord } from 'flotilla/connect';
+import { ConnectorError, DataError, type Schema, type SinkContext, type SinkRecord } from 'flotilla/connect';
+import { requireKnownTypes } from '../../common/schemaless.ts';
+import { hasOwnSource, isCaptured } from '../../common/table-records.ts';
 import { eventOf, type RowChange } from '../rows/changes.ts';
+import { type KeyColumn, keyFieldsOf } from '../rows/key-columns.ts';
 import { keyOf } from '../rows/mapping.ts';
-import { refuseEncodedValues } from '../rows/schemaless-events.ts';
+import { newValuesOf } from '../rows/schemaless-events.ts';
 import type { Config } from '../settings.ts';
 import { adoptKey, findContradiction, findSeparateColumn, type KeyAge, KeyWatch, moveKeyField } from './key-changes.ts';
 import type { TableProgress } from './progress.ts';
@@ -10,11 +13,6 @@ import { retypeColumns, type TableEditor } from './retyping.ts';
 import { evolveSchema, inferCommonRowType, inferRowType, planSchemaEvolution, type RowSample } from './schemas.ts';
 import { isShared } from './sharing.ts';
 import { findChangedFields, storeStaleColumns } from './stale-rows.ts';
-
-/** Whether a record comes from change capture, also if a transform has made a flat row of its event. */
-export function isCaptured({ headers }: SinkRecord, change: RowChange): boolean {
-  return eventOf(change) !== undefined || headers.some(({ key }) => key.startsWith('__debezium.context.'));
-}
 
 /** Decides without I/O whether a record needs a change of its table, and makes that change. One instance serves one table of one task. */
 export class TableAdaptation {
@@ -39,7 +37,7 @@ export class TableAdaptation {
   keyAgeOf(record: SinkRecord, change: RowChange): KeyAge {
     if (change.kind === 'append' || change.kind === 'truncate') return 'current';
     const age = this.#keys.ageOf(this.#editor.mapping(), record, change);
-    if (age === 'current' || !isCaptured(record, change)) return 'current';
+    if (age === 'current' || !isCaptured(record)) return 'current';
     const { topic } = record.origin;
     const hasOtherTopics = this.#progress.originTopics.some((each) => each !== topic) || isShared(this.#editor.table, topic);
     return hasOtherTopics ? 'current' : age;
@@ -90,8 +88,10 @@ export class TableAdaptation {
     // Another task may have followed the new key already.
     if (this.keyAgeOf(record, change) === 'new') await editor.table.refresh();
     if (this.keyAgeOf(record, change) === 'new') {
+      const former = this.#keys.columnsOf(editor.mapping()) ?? [];
+      await this.#requireFormerKey(former, record, change);
       await this.#noteStale({ record, change }, ['its key']);
-      await adoptKey(editor, this.#keys.columnsOf(editor.mapping()) ?? [], record, change);
+      await adoptKey(editor, former, record, change);
     }
     // Each move settles one field of the key.
     const moves = this.#keys.columnsOf(editor.mapping())?.length ?? 0;
@@ -99,6 +99,23 @@ export class TableAdaptation {
       const move = this.findKeyMove(record, change);
       if (move !== undefined) await moveKeyField(editor, move.columns, move.moved, move.target);
     }
+  }
+
+  /**
+   * Refuses a new key if the stored rows lack it and the new rows lack the former one, as after its column was renamed. Nothing would then
+   * find the stored rows, except for a resync, which only this cluster's sources make.
+   */
+  async #requireFormerKey(former: readonly KeyColumn[], record: SinkRecord, change: RowChange): Promise<void> {
+    const row = 'after' in change ? change.after : change.kind === 'delete' ? change.before : undefined;
+    const key = keyFieldsOf(keyOf(record));
+    const fields = [...key, ...(row === undefined ? [] : keyFieldsOf(row))].map((name) => name.toLowerCase());
+    const gone = former.find(({ field }) => !fields.includes(field.toLowerCase()));
+    const hasNewKey = key.every((name) => this.#editor.mapping().find(name) !== undefined);
+    if (gone === undefined || hasNewKey || (await hasOwnSource(this.#context, record.origin.topic))) return;
+    throw new ConnectorError(
+      `The rows of ${this.#editor.table.name} are identified by ${gone.column}, which the records no longer have. If the source has renamed ` +
+        'that column, rename it in the table too, and restart the task. Otherwise write a new snapshot to a new table.',
+    );
   }
 
   async #evolve(sample: RowSample, samples: () => readonly RowSample[]): Promise<void> {
@@ -109,8 +126,8 @@ export class TableAdaptation {
     const planned = planSchemaEvolution(table, own);
     if (planned === undefined) return;
     const all = sample.change.after.schema === undefined ? samples() : [sample];
-    const changes = all.map(({ change }) => change);
-    refuseEncodedValues(table.name, changes, (name) => mapping.find(name) !== undefined);
+    const newValues = newValuesOf(all, (name) => mapping.find(name) !== undefined);
+    await requireKnownTypes(this.#context, newValues);
     // The warning is stored first, because after a crash nothing would show that the columns are new.
     const added = planned.schema.fields.flatMap(({ name }) => (mapping.find(name) === undefined ? name : []));
     await this.#noteStale(sample, added);

@@ -1,6 +1,6 @@
 /** Commits a table's pending rows and their offsets as one snapshot. */
 
-import { concurrently, parquet } from 'flotilla/connect';
+import { ConnectorError, concurrently, parquet } from 'flotilla/connect';
 import { assert } from '../../common/assert.ts';
 import { CONTENT, type ContentFile } from '../format/manifests.ts';
 import { type DeletedRows, RowSet, writeDeletes } from '../table/deletes.ts';
@@ -15,6 +15,8 @@ import type { PendingGroup, PendingRows } from './pending.ts';
 import type { TableProgress } from './progress.ts';
 
 const FILES_AT_ONCE = 4;
+export const KEYLESS_ADVICE =
+  'Give the source table a primary key, and write a new snapshot to a new table. Without a key, its topic must have one partition and whole old rows.';
 
 /** What a table's writer has collected for a commit. */
 export interface CommitInput {
@@ -44,19 +46,19 @@ export async function commitRows(table: Table, { pending, progress, index, delet
   await concurrently(pending.groups(), FILES_AT_ONCE, (group) => writeGroup(table, pending, group, { resolution, values, data }));
   const files = data.map(({ file }) => file);
   let outOfOrder = 0;
-  let unmatched = 0;
   await commit.run(async (): Promise<SnapshotChange> => {
     const properties = progress.prepareCommit(changes.count > 0);
     check();
     const replaced = await findReplacedRows(truncates ? undefined : index, pending, resolution, files);
-    unmatched = await pending.removals.find(table, deleted, { added: files, isTruncated: truncates }, dropped, replaced.rows);
+    const unmatched = await pending.removals.find(table, deleted, { added: files, isTruncated: truncates }, dropped, replaced.rows);
+    if (unmatched > 0)
+      throw new ConnectorError(`${table.name} lacks a row that a change without a key updates or deletes. ${KEYLESS_ADVICE}`);
     await assertLiveTargets(table, replaced.rows, files);
     const deletes = await writeDeletes(table, replaced.rows);
     const removed = truncates ? [...(await table.files()).values()] : [];
     outOfOrder = resolution.outOfOrder + replaced.outOfOrder;
     return { operation: deletes.length + removed.length > 0 ? 'overwrite' : 'append', added: [...data, ...deletes], removed, properties };
   });
-  reportUnmatched(table, unmatched);
   progress.markCommitted();
   // Tell the key index where the new rows are, which saves it from reading the new files. Skip this if any row was appended without a key:
   // such rows have no index entry, so the index must read the files later.
@@ -166,18 +168,6 @@ function reportUnavailable({ lake, name }: Table, count: number, progress: Table
     place: name,
     cause: 'An update left a large value out, and the table has no earlier row with it. The row has a placeholder.',
     remedy: "Set the source table's REPLICA IDENTITY to FULL, and run flotilla connect snapshot for it.",
-  });
-}
-
-/** Reports the updates and deletes of a table without a key whose old rows were not found. */
-export function reportUnmatched({ lake, name }: Table, count: number): void {
-  if (count === 0) return;
-  lake.context.reportLoss({
-    kind: 'lost',
-    count,
-    place: name,
-    cause: 'An update or a delete of a table without a key has found no equal row, so the copy may keep an old row.',
-    remedy: 'Give the source table a primary key, and resync it. Without a key, its topic must have one partition and whole old rows.',
   });
 }
 

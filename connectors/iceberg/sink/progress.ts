@@ -34,6 +34,8 @@ export interface SourceProgress extends SinkPartition {
 }
 
 const keyOf = ({ topic, partition }: SinkPartition) => `${topic}-${partition}`;
+/** How far a task looks for a record that a table lacks. A table to which few records are routed always has a long gap. */
+const MAX_CHECKED_OFFSETS = 100_000;
 const ONE_PARTITION =
   'Partitions have no order, so give the topic one partition, or skip the event and take a new snapshot into a new table.';
 
@@ -75,6 +77,12 @@ export class TableProgress {
     return this.#offsets.hasUpserts;
   }
 
+  /** Whether the connector has committed records to the table, and has only appended them. */
+  get isLog(): boolean {
+    const { partitions, hasUpserts, hasEvents } = this.#offsets;
+    return partitions.size > 0 && !hasUpserts && !hasEvents;
+  }
+
   /**
    * True if the records' keys differ from the rows' ids (this has nothing to do with SQL's foreign keys). What this task has observed
    * overrides the flag stored in the table, because the producer may have fixed the keys since.
@@ -114,9 +122,13 @@ export class TableProgress {
 
   /**
    * Starts to track a topic partition at its first record for this table. Refresh the table before the call. `firstOffset` is the first
-   * offset that the task received from the partition, for any table.
+   * offset that the task received from the partition, for any table. `wouldWrite` says whether a record would change the table.
    */
-  async addPartition({ topic, partition, offset }: SinkRecord['origin'], firstOffset: number): Promise<void> {
+  async addPartition(
+    { topic, partition, offset }: SinkRecord['origin'],
+    firstOffset: number,
+    wouldWrite: (record: SinkRecord) => boolean,
+  ): Promise<void> {
     const context = this.#context;
     const table = this.#table;
     const topicId = context.topicId({ topic, partition });
@@ -125,6 +137,8 @@ export class TableProgress {
     const howToContinue = `To continue from the connector's offsets instead, ${describeOffsetsRemoval(table)}.`;
     if (stored?.rolledBackFrom !== undefined && firstOffset > stored.offset + 1)
       throw new ConnectorError(`${this.#describeRollback([stored])} ${howToContinue}`);
+    const missing = stored !== undefined && table.hidesHistory && (await this.#lacksRecords(stored, firstOffset, wouldWrite));
+    if (missing) throw new ConnectorError(`${this.#describeRollback([{ ...stored, rolledBackFrom: firstOffset - 1 }])} ${howToContinue}`);
     if (stored !== undefined && offset <= stored.offset) {
       if (await context.isDiscarded(stored, stored.checksum))
         throw new ConnectorError(
@@ -248,6 +262,19 @@ export class TableProgress {
       if ((isTruncating || (other.truncatedAt !== undefined && earliestMs <= other.truncatedAt)) && keyOf(other) !== keyOf(source))
         return true;
     return isTruncating && otherOffsetsProperties(this.#table).length > 0;
+  }
+
+  /**
+   * Whether the connector's group has acknowledged a record that the table should have, and lacks. That reveals a rollback in Nessie even
+   * if the copy of the offsets is missing or behind. A gap alone proves nothing, because transactions and filters leave gaps too.
+   */
+  async #lacksRecords(stored: PartitionOffsets, firstOffset: number, wouldWrite: (record: SinkRecord) => boolean): Promise<boolean> {
+    const { topic, partition } = stored;
+    const from = stored.offset + 1;
+    const before = Math.min(firstOffset, from + MAX_CHECKED_OFFSETS);
+    if (from >= before) return false;
+    for await (const record of this.#context.readAgain({ topic, partition, offset: from }, before)) if (wouldWrite(record)) return true;
+    return false;
   }
 
   #loadOffsets(): TableOffsets {

@@ -12,7 +12,6 @@ import { chooseKeyColumns, encodeTableKey, type KeyColumn } from '../rows/key-co
 import { keyColumnsOf, keyOf, keyPartOf } from '../rows/mapping.ts';
 import { metadataField } from '../rows/metadata-column.ts';
 import { partitionBy } from '../rows/partition-by.ts';
-import { refuseEncodedValues } from '../rows/schemaless-events.ts';
 import { inferType } from '../rows/types.ts';
 import { type Config, tableConfigOf } from '../settings.ts';
 import type { Lake } from '../table/lake.ts';
@@ -61,8 +60,6 @@ export async function createTable({ context, catalog }: Lake, name: string, samp
   const { config } = context;
   const [{ record, change }] = samples;
   const { idColumns, partitionBy: partitions } = tableConfigOf(config, name);
-  const changes = samples.map((sample) => sample.change);
-  refuseEncodedValues(name, changes, () => false);
   const hasOwnIds = idColumns.length > 0 || change.kind === 'append';
   const keyColumns = hasOwnIds ? undefined : keyColumnsFor(samples);
   const idNames = hasOwnIds ? idColumns : (keyColumns?.map(({ column }) => column) ?? keyColumnsOf(keyOf(record)));

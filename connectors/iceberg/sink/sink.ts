@@ -13,8 +13,11 @@ import {
   type SinkRecord,
   type SinkResync,
 } from 'flotilla/connect';
+import { requireKnownTypes } from '../../common/schemaless.ts';
+import { isViewRecord, withTextKey } from '../../common/table-records.ts';
 import { changeOf } from '../rows/changes.ts';
-import type { Config } from '../settings.ts';
+import { newValuesOf } from '../rows/schemaless-events.ts';
+import { type Config, createsTables, tableConfigOf } from '../settings.ts';
 import { type Lake, openLake } from '../table/lake.ts';
 import { Table } from '../table/table.ts';
 import type { PendingRows } from './pending.ts';
@@ -25,7 +28,7 @@ import { checkArrival } from './sharing.ts';
 import { Spool } from './spool.ts';
 import { restoreWarnings } from './stale-rows.ts';
 import { sweepTables } from './sweep.ts';
-import { deletesByTombstones, TableWriter, TOMBSTONE } from './table-writer.ts';
+import { copiesByDefault, deletesByTombstones, TableWriter, TOMBSTONE } from './table-writer.ts';
 import { missingTable } from './validate.ts';
 
 /**
@@ -82,7 +85,8 @@ export class IcebergSink {
           for (const name of names) {
             const writer = this.#writers.get(name);
             const source = writer?.progress.sourceOf(record.origin);
-            if (source === undefined || !writer?.add(record, source, false)) await this.#prepareAndAdd(name, records, at);
+            if (source === undefined || !writer?.add(this.#keyed(name, record), source, false))
+              await this.#prepareAndAdd(name, records, at);
           }
         } catch (error) {
           if (!(error instanceof DataError)) throw error;
@@ -158,24 +162,39 @@ export class IcebergSink {
     }
   }
 
+  /** Gives a view's record the text of its key as its id, unless the configuration or an existing table says what identifies a row. */
+  #keyed(name: string, record: SinkRecord): SinkRecord {
+    const { config } = this.#context;
+    if (!isViewRecord(record) || config['iceberg.tables.upsert-mode-enabled'] === false) return record;
+    if (tableConfigOf(config, name).idColumns.length > 0) return record;
+    return this.#writers.get(name)?.hasKeyColumn === false ? record : withTextKey(record);
+  }
+
+  #isRoutedTo(name: string, record: SinkRecord): boolean {
+    const routed = convertEach([record], { reject: () => {} }, this.#tablesOf);
+    return routed.some((names) => names.includes(name));
+  }
+
   #leaveOut(record: SinkRecord): void {
     const { config, ignore } = this.#context;
     if (isSweepRecord(record)) return;
-    if (record.value === null && deletesByTombstones(config))
+    if (record.value === null && (deletesByTombstones(config) || (isViewRecord(record) && copiesByDefault(config, record))))
       throw new DataError(`A tombstone has no field to be routed by. Choose the table by the topic, as in shop.\${topic}.`);
     ignore(record, UNROUTED);
   }
 
   /** Adds a record that first needs I/O: to load or create its table, to read its partition's offsets, or to adapt the table to it. */
   async #prepareAndAdd(name: string, records: readonly SinkRecord[], at: number): Promise<void> {
-    const record = records[at] as SinkRecord;
+    const given = records[at] as SinkRecord;
     const samples = () => this.#samples(name, records.slice(at));
-    const writer = this.#writers.get(name) ?? (await this.#openWriter(name, record, samples));
+    const writer = this.#writers.get(name) ?? (await this.#openWriter(name, given, samples));
     if (writer === undefined) return;
+    const record = this.#keyed(name, given);
     if (writer.progress.sourceOf(record.origin) === undefined) {
       if (!this.#loaded.has(name)) await writer.table.refresh();
       this.#loaded.add(name);
-      await writer.progress.addPartition(record.origin, this.#firstOffsets.get(keyOf(record.origin)) ?? record.origin.offset);
+      const firstOffset = this.#firstOffsets.get(keyOf(record.origin)) ?? record.origin.offset;
+      await writer.progress.addPartition(record.origin, firstOffset, (each) => this.#isRoutedTo(name, each) && writer.wouldWrite(each));
     }
     const source = writer.progress.sourceOf(record.origin) as SourceProgress;
     if (writer.add(record, source, false)) return;
@@ -193,15 +212,19 @@ export class IcebergSink {
       throw new ConnectorError(`A task writes to at most ${MAX_TABLES} tables. Use several connectors.`);
     let table = this.#loaded.has(name) ? undefined : await Table.load(this.#lake, name);
     this.#loaded.add(name);
-    if (table === undefined && !config['iceberg.tables.auto-create-enabled'])
+    if (table === undefined && !createsTables(config))
       throw config['iceberg.tables.dynamic-enabled'] ? new DataError(missingTable(name)) : new ConnectorError(missingTable(name));
     if (table === undefined) {
       const { kind } = changeOf(record, config, config['iceberg.tables.apply-change-events']);
       if (kind === 'delete' || kind === 'truncate') this.#missingChangeTables.add(name);
-      if (kind === 'tombstone' && !deletesByTombstones(config) && !this.#missingChangeTables.has(name)) ignore(record, TOMBSTONE);
+      const deletes = deletesByTombstones(config) || copiesByDefault(config, record) || this.#missingChangeTables.has(name);
+      if (kind === 'tombstone' && !deletes) ignore(record, TOMBSTONE);
       if (kind !== 'append' && kind !== 'upsert') return undefined;
       checkArrival(this.#context, name, undefined, { topic: record.topic, changesRows: kind === 'upsert' }, []);
-      await createTable(this.#lake, name, samples() as [RowSample, ...RowSample[]]);
+      const rows = samples() as [RowSample, ...RowSample[]];
+      const newValues = newValuesOf(rows, () => false);
+      await requireKnownTypes(this.#context, newValues);
+      await createTable(this.#lake, name, rows);
       this.#missingChangeTables.delete(name);
       table = await Table.load(this.#lake, name);
     }
@@ -218,7 +241,7 @@ export class IcebergSink {
     return convertEach(records, { reject: () => {} }, (record) => {
       if (!this.#tablesOf(record).includes(name)) return undefined;
       const change = writer?.changeOf(record) ?? changeOf(record, config, config['iceberg.tables.apply-change-events']);
-      return 'after' in change ? { record, change } : undefined;
+      return 'after' in change ? { record: this.#keyed(name, record), change } : undefined;
     });
   }
 

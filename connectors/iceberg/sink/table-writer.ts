@@ -1,6 +1,7 @@
 /** Converts the records for one table into appends, upserts and deletes, and commits them. */
 
 import {
+  ConnectorError,
   type Data,
   DataError,
   isSweepRecord,
@@ -14,6 +15,7 @@ import {
 import { assert } from '../../common/assert.ts';
 import { placeholderTest } from '../../common/placeholder.ts';
 import { isObject } from '../../common/structs.ts';
+import { isCaptured, isTableRecord, KEY_COLUMN, requireTopicKey } from '../../common/table-records.ts';
 import { encodeKey } from '../format/partitions.ts';
 import type { Row } from '../format/schema.ts';
 import { Maintenance } from '../maintenance/maintenance.ts';
@@ -26,9 +28,9 @@ import { DeletedRows } from '../table/deletes.ts';
 import type { Table } from '../table/table.ts';
 import { formerIdOf, KeyIndex } from '../upserts/key-index.ts';
 import { NO_CHANGE } from '../upserts/keyed-changes.ts';
-import { isCaptured, TableAdaptation } from './adaptation.ts';
+import { TableAdaptation } from './adaptation.ts';
 import { AlteredValues } from './alterations.ts';
-import { commitRows, reportUnmatched } from './commit.ts';
+import { commitRows, KEYLESS_ADVICE } from './commit.ts';
 import { findContradiction } from './key-changes.ts';
 import { imageOf, trackSnapshot } from './keyless-events.ts';
 import { PendingRows } from './pending.ts';
@@ -48,6 +50,7 @@ const FORMER_KEY = "The record is from before a change of its table's key. A res
  */
 const CHUNK_ROWS = 200;
 const NO_ID = 'The record changes a row, but has no key. Give it one, or name the columns of a row in iceberg.tables.default-id-columns.';
+const ID_ADVICE = 'Remove iceberg.tables.default-id-columns, and write to a new table.';
 
 type Upsert = Extract<RowChange, { kind: 'upsert' }>;
 
@@ -94,6 +97,11 @@ export class TableWriter {
     return this.#cachedView;
   }
 
+  /** Whether the table has the column for the text of a view's key. */
+  get hasKeyColumn(): boolean {
+    return this.#view.mapping.find(KEY_COLUMN) !== undefined;
+  }
+
   changeOf(record: SinkRecord): RowChange {
     const { config } = this.#context;
     const appliesEvents = config['iceberg.tables.apply-change-events'] && (this.progress.hasEvents || !isEventLog(this.#view, record));
@@ -109,7 +117,9 @@ export class TableWriter {
     if (record.origin.offset <= (source.stored?.offset ?? -1)) return true;
     const change = this.changeOf(record);
     // The sink's own sweep deletes these rows. After a change of the key, such a record may have the id of a live row.
-    if (isSweepRecord(record) && (change.kind === 'delete' || (change.kind === 'tombstone' && this.#deletesByTombstones()))) return true;
+    if (isSweepRecord(record) && (change.kind === 'delete' || (change.kind === 'tombstone' && this.#deletesByTombstones(record))))
+      return true;
+    if (change.kind !== 'append' && change.kind !== 'truncate') this.#checkCopy(record, change);
     this.progress.checkOrder(record);
     this.#topics.admit(record.topic, change);
     const keyAge = this.#adaptation.keyAgeOf(record, change);
@@ -132,6 +142,23 @@ export class TableWriter {
       this.#altered.refusesCoercion = false;
     }
     return true;
+  }
+
+  /** Whether {@link add} would store a record, and neither leave it out nor reject it. It changes nothing. */
+  wouldWrite(record: SinkRecord): boolean {
+    try {
+      const change = this.changeOf(record);
+      if (!('after' in change)) return !isSweepRecord(record) && (change.kind !== 'tombstone' || this.#deletesByTombstones(record));
+      // A rollback also removes the columns that were added since.
+      const mayGrow = this.#context.config['iceberg.tables.evolve-schema-enabled'];
+      const { mapping } = this.#view;
+      if (mayGrow && planSchemaEvolution(this.table, inferRowType({ record, change }, [])) !== undefined) return true;
+      mapping.convertQuietly(change.after);
+      return true;
+    } catch (error) {
+      if (error instanceof DataError) return false;
+      throw error;
+    }
   }
 
   /** Changes the table's key and columns to fit a record. See `TableAdaptation.adapt`. */
@@ -177,9 +204,26 @@ export class TableWriter {
     await this.commit();
   }
 
-  #deletesByTombstones(): boolean {
-    const { hasUpserts, hasEvents } = this.progress;
-    return deletesByTombstones(this.#context.config) || this.#index !== undefined || hasUpserts || hasEvents;
+  #deletesByTombstones(record: SinkRecord): boolean {
+    const { config } = this.#context;
+    const { hasUpserts, hasEvents, isLog } = this.progress;
+    if (deletesByTombstones(config) || this.#index !== undefined || hasUpserts || hasEvents) return true;
+    return !isLog && !this.#view.looksLikeLog && copiesByDefault(config, record);
+  }
+
+  /** Checks that a record which changes a row by its id cannot harm the table. @throws DataError; ConnectorError */
+  #checkCopy(record: SinkRecord, change: RowChange): void {
+    const { config } = this.#context;
+    const { chosenIds } = this.#view.mapping;
+    if (change.kind === 'tombstone' && !this.#deletesByTombstones(record)) return;
+    const isFlat = change.kind !== 'tombstone' && eventOf(change) === undefined;
+    if (this.progress.isLog && isFlat && !deletesByTombstones(config))
+      throw new ConnectorError(
+        `The connector has appended the changes in ${record.origin.topic} to ${this.table.name}, so that table is no copy. For a copy, ` +
+          "name a new table, and reset the connector's offsets. To go on appending, set iceberg.tables.upsert-mode-enabled=false.",
+      );
+    const hasOwnIds = record.isRekeyed || chosenIds.length > 0;
+    if (hasOwnIds && (change.kind === 'tombstone' || isTableRecord(record))) requireTopicKey(record, chosenIds, ID_ADVICE);
   }
 
   /**
@@ -237,9 +281,12 @@ export class TableWriter {
         this.pending = new PendingRows(this.pending.spool, source.number);
         return true;
       case 'tombstone':
-        if (!this.#deletesByTombstones()) this.#context.ignore(record, TOMBSTONE);
+        if (!this.#deletesByTombstones(record)) {
+          this.#context.ignore(record, TOMBSTONE);
+          return false;
+        }
         // The tombstone after the delete of a row without a key says nothing more.
-        if (!this.#deletesByTombstones() || (record.key === null && this.progress.hasEvents)) return false;
+        if (record.key === null && this.progress.hasEvents) return false;
     }
     const ids = this.#idColumns(record);
     if (ids.length === 0) return this.#applyWithoutIds(change, record, source);
@@ -302,7 +349,7 @@ export class TableWriter {
     try {
       id = mapping.idOfDelete(before, key, ids, eventOf(change));
     } catch (error) {
-      if (error instanceof MisfitError && isCaptured(record, change)) return false;
+      if (error instanceof MisfitError && isCaptured(record)) return false;
       throw error;
     }
     if (id === undefined)
@@ -318,10 +365,7 @@ export class TableWriter {
     const event = eventOf(change);
     if (event !== undefined) return this.#applyKeylessEvent(change, event, record, source);
     if (change.kind === 'upsert' && change.isInsert) return this.#apply({ kind: 'append', after: change.after }, record, source);
-    // One captured table without a key must not stop the others.
-    if (!isCaptured(record, change)) throw new DataError(NO_ID);
-    this.#context.skip(record, new DataError(NO_ID));
-    return false;
+    throw new DataError(NO_ID);
   }
 
   #applyKeylessEvent(change: RowChange, event: Struct, record: SinkRecord, source: SourceProgress): boolean {
@@ -336,11 +380,7 @@ export class TableWriter {
       const image = imageOf(mapping, isInsert ? after : 'before' in change ? change.before : undefined);
       const removal = { source: source.number, partition, beforeOffset, isOptional: isInsert };
       if (image !== undefined) this.pending.removals.add(image.fields, image.values, removal);
-      else if (!isInsert) {
-        // Without its old row, an update would double the row.
-        reportUnmatched(this.table, 1);
-        return false;
-      }
+      else if (!isInsert) throw new DataError(`The change of a table without a key lacks its old row. ${KEYLESS_ADVICE}`);
     }
     if (row !== undefined && place !== undefined) this.pending.add(mapping.schema, place, row, source.number, NO_CHANGE);
     return true;
@@ -381,6 +421,12 @@ export class TableWriter {
     }
     return ids;
   }
+}
+
+/** Whether a record is one of a captured table or a view, and the configuration leaves it to the sink what such records do. */
+export function copiesByDefault(config: Config, record: SinkRecord): boolean {
+  const isUnset = config['iceberg.tables.upsert-mode-enabled'] === undefined && config['iceberg.tables.apply-change-events'];
+  return isUnset && isTableRecord(record);
 }
 
 export function deletesByTombstones(config: Config): boolean {

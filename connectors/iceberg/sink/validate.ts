@@ -2,7 +2,7 @@
 import { type Context, concurrently, type Findings, type Problem } from 'flotilla/connect';
 import { LOCATION_KEY } from '../catalog/locations.ts';
 import { createPartitioner } from '../format/partitions.ts';
-import type { Config } from '../settings.ts';
+import { type Config, createsTables } from '../settings.ts';
 import { openLake } from '../table/lake.ts';
 import { REQUESTS_AT_ONCE, Table } from '../table/table.ts';
 import { listTables } from '../table-names.ts';
@@ -24,11 +24,11 @@ export async function validate(context: Context<Config>): Promise<Findings> {
   await concurrently(names.slice(0, MAX_CHECKED), REQUESTS_AT_ONCE, async (name) => {
     const table = await Table.load(lake, name);
     if (table === undefined) {
-      if (!config['iceberg.tables.auto-create-enabled']) problems.push({ key: 'iceberg.tables', message: missingTable(name) });
+      if (!createsTables(config)) problems.push({ key: 'iceberg.tables', message: missingTable(name) });
       const own = topics.filter((topic) => listTables(config['iceberg.tables'], [topic]).includes(name));
       const collision = findCollision(config, name, own[0] ?? '', own);
       if (collision !== undefined) problems.push({ key: 'iceberg.tables', message: collision });
-      const warning = config['iceberg.tables.auto-create-enabled'] && (await lake.catalog.missingLocationWarning(name));
+      const warning = createsTables(config) && (await lake.catalog.missingLocationWarning(name));
       if (warning) warnings.push({ key: LOCATION_KEY, message: warning });
       return;
     }

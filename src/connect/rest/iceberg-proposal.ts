@@ -88,7 +88,7 @@ function chooseTable(topic: string, given: RawConfig, others: readonly Connector
   const table = given[ICEBERG_KEYS.table] ?? `${NAMESPACE}.${topic.toLowerCase().replaceAll(/\W/g, '_')}`;
   const writers = others.filter(({ config }) => config[ICEBERG_KEYS.table] === table);
   return {
-    config: { [ICEBERG_KEYS.table]: table, 'iceberg.tables.auto-create-enabled': 'true', 'iceberg.tables.evolve-schema-enabled': 'true' },
+    config: { [ICEBERG_KEYS.table]: table },
     notes: [`The table is ${table}. The connector creates it if it is missing, and adds columns as the records do.`],
     warnings: writers.map(
       ({ name }) => `The connector ${name} already writes to a table ${table}. Choose another, unless they should share it.`,
@@ -110,8 +110,6 @@ function chooseForChanges(given: RawConfig, hasKeys: boolean): PartialProposal {
   const warnings: string[] = [];
   if (!hasKeys && !(ID_COLUMNS in given))
     warnings.push(`The changes have no keys, so updates and deletes cannot find their rows. Set ${ID_COLUMNS}.`);
-  if (given['transforms']?.trim() && !(ICEBERG_KEYS.upsert in given))
-    warnings.push(`If a transform unwraps the changes, each becomes a new row. Leave it out, or set ${ICEBERG_KEYS.upsert}=true.`);
   return { notes: ["The records are Debezium's changes, so the table follows their source."], warnings };
 }
 

@@ -151,12 +151,11 @@ it('knows changes by the rule of the sink, and not by their words', async () => 
   expect(changes).toEqual(['sparse', 'avro', 'proto']);
 });
 
-it('warns that a transform can turn changes into appends', async () => {
+it('needs no key for changes that a transform unwraps', async () => {
   const { fill, propose } = await start();
   await fill('changes', [['{"id":1}', JSON.stringify({ before: null, after: { id: 1 }, source: {}, op: 'c' })]]);
   const line = `changes ${CATALOG} --set transforms=flat --set transforms.flat.type=io.debezium.transforms.ExtractNewRecordState`;
-  expect((await propose(line)).err).toContain('If a transform unwraps the changes');
-  expect((await propose(`${line} --upsert`)).err).not.toContain('Warning');
+  expect((await propose(line)).err).not.toContain('Warning');
 });
 
 it('names the table after the topic, and warns if another connector writes to it', async () => {
@@ -169,8 +168,6 @@ it('names the table after the topic, and warns if another connector writes to it
     'tasks.max': '2',
     'iceberg.tables': 'flotilla.shop_eu_orders',
     'iceberg.tables.default-partition-by': 'day(at)',
-    'iceberg.tables.auto-create-enabled': 'true',
-    'iceberg.tables.evolve-schema-enabled': 'true',
   });
   expect((await run('list --json')).json).toEqual([]);
   await run(`iceberg Shop.eu-orders ${CATALOG}`);

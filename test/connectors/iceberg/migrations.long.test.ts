@@ -136,7 +136,7 @@ describe('events without a schema', () => {
 
   it('never give a column to a decimal in base64', async () => {
     const scene = sceneOf();
-    await expect(scene.write([plain('AYag'), plain('BOI=')])).rejects.toThrow(/price looks like a decimal.*schemas.enable=true/);
+    await expect(scene.write([plain('AYag'), plain('BOI=')])).rejects.toThrow(/price may be text, or a decimal.*schemas.enable=true/);
     expect(await scene.table.files()).toEqual([]);
   });
 
@@ -238,10 +238,11 @@ describe('a table without a key', () => {
     expect([scene.rejected, scene.ignored, scene.losses]).toEqual([[], [], []]);
   });
 
-  it('counts a change whose old row it lacks, and continues', async () => {
+  it('refuses a change without its old row, and stops at one whose old row it lacks', async () => {
     const scene = sceneOf();
-    await scene.writeEach([log.insert(row(1)), log.remove(row(2)), log.update(null, row(1, 'b')), log.insert(row(3))]);
-    expect([await rowsOf(scene, 'n'), scene.losses.map(({ count }) => count), scene.rejected]).toEqual([['1', '3'], [1, 1], []]);
+    await scene.writeEach([log.insert(row(1)), log.update(null, row(1, 'b'))]);
+    await expect(scene.write([log.remove(row(2)), log.insert(row(3))])).rejects.toThrow(/lacks a row.*primary key/);
+    expect([await rowsOf(scene, 'n'), scene.rejected]).toEqual([['1'], [expect.stringMatching(/lacks its old row/)]]);
   });
 
   it('is swept by offsets, and may gain a key and lose it again', async () => {
@@ -283,10 +284,10 @@ describe('a key', () => {
     expect(await rowsOf(scene, 'tenant, id')).toEqual(['6 1', '7 1', 'null 1']);
   });
 
-  it('is not followed if the configuration names the ids', async () => {
+  it('is refused if the configuration names other ids', async () => {
     const scene = sceneOf({ 'iceberg.tables.default-id-columns': 'id' });
     await scene.write([...first, tenants.insert({ tenant: 6, id: 1 })]);
-    expect(await rowsOf(scene, 'tenant, id')).toEqual(['6 1', 'null 2', 'null 3']);
+    expect([await rowsOf(scene, 'id'), scene.rejected]).toEqual([['1', '2', '3'], [expect.stringMatching(/identifies rows by id/)]]);
   });
 });
 
@@ -375,6 +376,7 @@ describe('the warning of stale rows', () => {
 it.each(seeds([1, 2], 1))('two tasks that lag behind random migrations end equal to their source (seed %d)', async (seed) => {
   const random = new SeededRandom(seed);
   const scene = sceneOf();
+  scene.hasChangeSource = true;
   const tasks = [await scene.open(), await scene.open()];
   const waiting: ReturnType<CopyScene['records']>[] = [[], []];
   const truth = new Map<number, number>();

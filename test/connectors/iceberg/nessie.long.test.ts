@@ -148,12 +148,31 @@ describe("a rollback of Nessie's branch", () => {
     expect([await scene.table.ids(), [...scene.warnings]]).toEqual([[0, 1, 5], []]);
   });
 
+  it("is found by the group's offsets if the copy is gone", async () => {
+    const { scene, records } = await rollBack(2);
+    const { message } = await deliver(await scene.restart(), records.slice(5)).catch((error) => error);
+    const [, Bucket, Key] = /delete the file s3:\/\/([^/]+)\/(\S+)\.$/.exec(message) ?? [];
+    await lake().nessie.s3.client.deleteObject({ Bucket, Key });
+    await expect(deliver(await scene.restart(), records.slice(5))).rejects.toThrow('rolled back, and lacks t-0 from offset 2 to 4');
+    await deliver(await scene.restart(), records);
+    expect(await scene.table.ids()).toEqual(range(0, 6));
+  });
+
+  it('is not suspected because of records that the sink has left out or rejected', async () => {
+    const { scene } = await sceneOnBranch();
+    await scene.write([keyed(0), tombstone(0), { value: { id: 'text' } }]);
+    await scene.restart();
+    await scene.write([keyed(1)]);
+    expect([await scene.table.ids(), scene.rejected.length]).toEqual([[0, 1], 1]);
+  });
+
   it('is not seen in a branch that is behind another', async () => {
     const { branch, scene } = await sceneOnBranch();
     await scene.write(rows(0, 2));
     await lake().nessie.createBranch(`${branch}-b`, branch);
-    await scene.write(rows(2, 4));
-    await deliver(await scene.open(lake().nessie.on(`${branch}-b`).config), scene.records([keyed(4)]));
+    const records = scene.records(rows(2, 4));
+    await deliver(await scene.task(), records);
+    await deliver(await scene.open(lake().nessie.on(`${branch}-b`).config), records.slice(0, 1));
     expect([...scene.warnings]).toEqual([]);
   });
 });

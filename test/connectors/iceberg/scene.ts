@@ -65,6 +65,7 @@ export class Scene {
   readonly #config: GivenConfig;
   readonly #system = nodeSystem({ files: { roots: [] }, hosts: ['127.0.0.1'] });
   readonly #ends = new Map<string, number>();
+  readonly #records: SinkRecord[] = [];
   readonly #topicId = randomUUID();
   #task: Promise<IcebergSink> | undefined;
 
@@ -76,7 +77,7 @@ export class Scene {
 
   /** Gives the records the next offsets of their partitions. */
   records(given: readonly Given[]): SinkRecord[] {
-    return given.map(({ topic = 't', partition = 0, ...rest }) => {
+    const records = given.map(({ topic = 't', partition = 0, ...rest }) => {
       const offset = this.#ends.get(`${topic} ${partition}`) ?? 0;
       this.#ends.set(`${topic} ${partition}`, offset + 1);
       return {
@@ -90,6 +91,8 @@ export class Scene {
         ...rest,
       } as SinkRecord;
     });
+    for (const record of records) this.#records.push(record);
+    return records;
   }
 
   /** Writes new records with the scene's own task, which then commits and maintains its tables. */
@@ -170,8 +173,14 @@ export class Scene {
       topicId: ({ topic }) => `${this.#topicId}-${topic}`,
       checksum: ({ offset }) => offset,
       isDiscarded: async () => false,
+      readAgain: (start, end) => this.#readAgain(start, end),
     };
     return context as SinkContext<Config>;
+  }
+
+  async *#readAgain({ topic, partition, offset }: SinkRecord['origin'], end: number): AsyncGenerator<SinkRecord> {
+    const isInRange = ({ origin }: SinkRecord) => origin.offset >= offset && origin.offset < end;
+    yield* this.#records.filter((record) => record.origin.topic === topic && record.origin.partition === partition && isInRange(record));
   }
 }
 

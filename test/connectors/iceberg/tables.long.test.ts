@@ -151,14 +151,12 @@ describe('plain JSON', () => {
     expect([await scene.table.ids(), scene.rejected]).toEqual([[0, 3], Array(2).fill(expect.stringMatching(/a\.b/))]);
   });
 
-  it('counts rounded values, and fields without a column if the table may not grow', async () => {
+  it('refuses a value that would be rounded, and counts fields without a column if the table may not grow', async () => {
     const scene = new Scene(server(), { 'iceberg.tables.evolve-schema-enabled': false });
     await scene.table.create({ id: 'long', at: 'timestamp' });
     await scene.write([0, 1].map((id) => keyed(id, { at: `1970-01-01T00:00:00.00100000${id}`, more: 1 })));
-    expect(await scene.table.rows()).toEqual([0, 1].map((id) => ({ id, at: new Date(1) })));
-    expect(scene.losses).toMatchObject([
-      { count: 1, detail: expect.stringMatching(/rounded.*concerns at/) },
-      { count: 2, detail: expect.stringMatching(/left out.*concerns more/) },
-    ]);
+    expect(await scene.table.rows()).toEqual([{ id: 0, at: new Date(1) }]);
+    expect(scene.rejected).toEqual([expect.stringMatching(/at has more digits/)]);
+    expect(scene.losses).toMatchObject([{ count: 1, detail: expect.stringMatching(/left out.*concerns more/) }]);
   });
 });

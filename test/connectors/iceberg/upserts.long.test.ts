@@ -59,13 +59,13 @@ describe.each([
     expect([await scene.table.ids(), scene.ignored, scene.rejected]).toEqual([[1], [], []]);
   });
 
-  it('an id column that is not the key follows its updates and deletes', async () => {
+  it('an id column of a table without a key follows its updates and deletes', async () => {
     const a = { id: 1, mail: 'a' };
     const b = { id: 1, mail: 'b' };
     const c = { id: 2, mail: 'c' };
-    const records = [insert(a), insert(c), event('u', a, b), event('d', c, null), tombstone(2)];
-    const told = [expect.stringMatching(/its key does not have the row's id/)];
-    expect(await run({ [IDS]: 'mail' }, records)).toEqual({ rows: [b], told });
+    const records = [insert(a), insert(c), event('u', a, b), event('d', c, null)];
+    const withoutKeys = records.map((record) => ({ ...record, key: null }));
+    expect(await run({ [IDS]: 'mail' }, withoutKeys)).toEqual({ rows: [b], told: [] });
   });
 
   it('a large value that an update leaves out stays', async () => {
@@ -124,7 +124,7 @@ describe.each([
 
   it('a key that has gained a field is a bad record, unless it comes from change capture', async () => {
     const records = [keyed(1), { key: { id: 1, line: 2 }, value: { id: 1 } }];
-    expect(await run(UPSERTS, records)).toEqual({ rows: [{ id: 1 }], told: [expect.stringMatching(/primary key has changed/)] });
+    expect(await run(UPSERTS, records)).toEqual({ rows: [{ id: 1 }], told: [expect.stringMatching(/source's key has changed/)] });
   });
 
   it('a field says what a record does', async () => {
