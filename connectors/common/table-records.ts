@@ -4,7 +4,7 @@
  */
 import { hash } from 'node:crypto';
 import { DataError, plainJson, type Schema, type SinkContext, type SinkRecord, type Struct, VIEW_HEADER } from 'flotilla/connect';
-import { envelopeOf } from './debezium/events.ts';
+import { envelopeOf, isSchemaChange } from './debezium/events.ts';
 import { isObject } from './structs.ts';
 
 /** The column that has {@link keyText} in a view's copy. */
@@ -23,7 +23,10 @@ export function isViewRecord({ headers }: SinkRecord): boolean {
 export function isCaptured(record: SinkRecord): boolean {
   const { headers, keySchema, valueSchema } = record;
   if (valueSchema === undefined ? record.value === null && keySchema?.name?.endsWith('.Key') : isCapturedRow(record)) return true;
-  return headers.some(({ key }) => key.startsWith('__debezium.context.')) || envelopeOf(record) !== undefined;
+  if (envelopeOf(record) !== undefined) return true;
+  if (!headers.some(({ key }) => key.startsWith('__debezium.context.'))) return false;
+  // The events of an outbox keep those headers, and their router adds `id`. No such event replaces an earlier one with its key.
+  return !headers.some(({ key }) => key === 'id') && !isSchemaChange(record);
 }
 
 /** Change capture gives the schemas of a table the names `TOPIC.Key`, `TOPIC.Value` and `TOPIC.Envelope`. */

@@ -52,3 +52,9 @@ export function unwrapEvent(record: SinkRecord): SinkRecord {
   const { schema, value } = envelope['op'] === 'd' ? { schema: undefined, value: null } : rowOf(record, envelope, 'after');
   return { ...record, valueSchema: schema, value };
 }
+
+/** Whether the record is a source's schema change event, which carries a DDL statement. */
+export function isSchemaChange({ valueSchema: schema, value }: SinkRecord): boolean {
+  if (schema !== undefined) return schema.name?.includes('SchemaChangeValue') ?? false;
+  return isObject(value) && 'ddl' in value && 'databaseName' in value && isObject(value['source']);
+}

@@ -1,7 +1,6 @@
 /** Drops the records that would change no table, and reports those whose omission the user should know about. */
 import type { SinkContext, SinkRecord } from 'flotilla/connect';
-import { envelopeOf } from '../../common/debezium/events.ts';
-import { isObject } from '../../common/structs.ts';
+import { envelopeOf, isSchemaChange } from '../../common/debezium/events.ts';
 import { keyText } from '../../common/table-records.ts';
 import { resolveConfig } from '../sink/modes.ts';
 import { namesSource } from './mapping.ts';
@@ -101,10 +100,4 @@ export class RecordFilter {
 
 function partitionOf({ origin }: SinkRecord): string {
   return `${origin.partition} ${origin.topic}`;
-}
-
-/** Whether the record is a source's schema change event, which carries a DDL statement. */
-function isSchemaChange({ valueSchema: schema, value }: SinkRecord): boolean {
-  if (schema !== undefined) return schema.name?.includes('SchemaChangeValue') ?? false;
-  return isObject(value) && 'ddl' in value && 'databaseName' in value && isObject(value['source']);
 }

@@ -68,6 +68,7 @@ export const DEBEZIUM_SINK = {
   'unavailable.value.placeholder': SINK['unavailable.value.placeholder'],
   'batch.size': { ...SINK['batch.size'], default: 500 },
   'flush.retry.delay.ms': { ...SINK['retry.backoff.ms'], default: 1_000 },
+  'missing.fields.mode': SINK['missing.fields.mode'],
   'flush.max.retries': ignored(WAITED_OUT),
   'connection.restart.on.errors': ignored(WAITED_OUT),
   'connection.provider': ignored('Each task has one connection.'),
@@ -140,5 +141,6 @@ export function writerConfigOf(config: DebeziumConfig): GivenConfig {
     'batch.size': config['batch.size'],
     'retry.backoff.ms': config['flush.retry.delay.ms'],
     'trim.sensitive.log': false,
+    'missing.fields.mode': undefined,
   };
 }

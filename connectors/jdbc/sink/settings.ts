@@ -1,5 +1,6 @@
 /** The configuration keys of the JDBC sink. */
 import type { ConfigOf, Problem, Settings } from 'flotilla/connect';
+import { retired } from '../../common/debezium/settings.ts';
 import { UNAVAILABLE_VALUE } from '../../common/placeholder.ts';
 import { CONNECTION, WAITED_OUT } from '../settings.ts';
 
@@ -88,6 +89,7 @@ export const SINK = {
     default: false,
     doc: "Leaves out the database's message about a bad row, which may quote a value.",
   },
+  'missing.fields.mode': retired(),
   'max.retries': { type: 'ignored', doc: `${WAITED_OUT} A bad row is not tried again.` },
   'table.types': { type: 'ignored', doc: 'The sink writes to any table or view that takes rows.' },
   'mssql.use.merge.holdlock': { type: 'ignored', doc: 'It is for SQL Server.' },

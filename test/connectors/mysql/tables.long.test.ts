@@ -53,7 +53,13 @@ async function start(kind: Kind, statements = '', options: Partial<TestConnectOp
   const database = await servers[kind].newDatabase(statements);
   const kit = await startConnect({ plugins: [jdbcSink, jdbcSource], ...options });
   const sinkConfig = { 'connector.class': 'jdbc-sink', topics: 't', ...database.configAt() };
-  const sourceConfig = { 'connector.class': 'jdbc-source', 'table.whitelist': 't', 'poll.interval.ms': 50, ...database.configAt() };
+  const sourceConfig = {
+    'connector.class': 'jdbc-source',
+    'table.whitelist': 't',
+    'poll.interval.ms': 50,
+    'db.timezone': 'UTC',
+    ...database.configAt(),
+  };
   const ids = async () => (await kit.values('t')).map((value) => JSON.parse(value ?? '').id);
   return {
     ...kit,
