@@ -5,6 +5,7 @@ import type { Config } from './config.ts';
 import type { Connection } from './connection.ts';
 import type { Filters } from './filters.ts';
 import type { Relation } from './pgoutput.ts';
+import { COLLATION, type Collation } from './types/native-texts.ts';
 
 export interface Server {
   /** The major version. */
@@ -81,6 +82,8 @@ export interface Column {
   readonly isIdentity: boolean;
   /** The default, as SQL. */
   readonly expression: string | null;
+  /** Undefined if the column no longer exists. */
+  readonly collation?: Collation | undefined;
 }
 
 export interface TableDescription extends TableName {
@@ -99,6 +102,7 @@ interface Attribute {
   readonly modifier: number;
   readonly isRequired: boolean;
   readonly expression: string | null;
+  readonly collation: Collation;
 }
 
 /**
@@ -177,13 +181,14 @@ export async function listColumns(sql: Connection, tables: readonly ListedTable[
   const types = await readTypes(sql, attributes);
   const byTable = Map.groupBy(attributes, ({ tableOid }) => tableOid);
   return tables.flatMap((table) =>
-    (byTable.get(table.oid) ?? []).map(({ name, type, modifier, isRequired, expression, dimensions }) => ({
+    (byTable.get(table.oid) ?? []).map(({ name, type, modifier, isRequired, expression, dimensions, collation }) => ({
       table,
       name,
       type: resolve(types, type, modifier, dimensions),
       isOptional: !isRequired,
       isIdentity: table.hasFullIdentity || table.identityColumns.includes(name),
       expression,
+      collation,
     })),
   );
 }
@@ -202,7 +207,14 @@ export async function describeTable(sql: Connection, table: ListedTable | Relati
     const now = byName.get(name);
     const isOptional = !now?.isRequired && !sentKey.includes(name);
     const same = now?.type === type ? now : undefined;
-    return { name, type: resolve(types, type, modifier, same?.dimensions), isIdentity, isOptional, expression: same?.expression ?? null };
+    return {
+      name,
+      type: resolve(types, type, modifier, same?.dimensions),
+      isIdentity,
+      isOptional,
+      expression: same?.expression ?? null,
+      collation: now?.collation,
+    };
   });
   const key = await readKey(sql, table.oid);
   const isOutdated =
@@ -222,7 +234,7 @@ const IS_REQUIRED = `(a.attnotnull AND NOT EXISTS (
 function readAttributes(sql: Connection, tables: readonly { readonly oid: number }[]): Promise<Attribute[]> {
   return sql.query(
     'read the columns of a table',
-    `SELECT attrelid AS "tableOid", attname AS name, atttypid AS type, atttypmod AS modifier, attndims AS dimensions,
+    `SELECT attrelid AS "tableOid", attname AS name, atttypid AS type, atttypmod AS modifier, attndims AS dimensions, ${COLLATION} AS collation,
        ${IS_REQUIRED} AS "isRequired", CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS expression
      FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
      WHERE attrelid = ANY ($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`,

@@ -3,6 +3,7 @@ import { adjustedName, ConnectorError, type Context, type Schema, type Struct, t
 import { type Codec, UnfitValueError } from '../common/debezium/codec.ts';
 import { tableSchemas } from '../common/debezium/envelope.ts';
 import { dotted } from '../common/debezium/filters.ts';
+import { withNativeText } from '../common/debezium/native-texts.ts';
 import type { RowTable } from '../common/debezium/records.ts';
 import type { TopicNames } from '../common/debezium/topic-names.ts';
 import type { Column, TableDescription } from './catalog.ts';
@@ -12,6 +13,7 @@ import type { Filters } from './filters.ts';
 import type { ChangedRows, Tuple } from './pgoutput.ts';
 import { convertDefault } from './types/defaults.ts';
 import { createCodec, placeholderOf, type TypeOptions } from './types/index.ts';
+import { nativeTextOf } from './types/native-texts.ts';
 
 /** What is needed to build a table's schemas and column readers, and to report values that cannot be kept. */
 export interface TableOptions extends TypeOptions, Pick<Context<Config>, 'log' | 'warn' | 'reportLoss'> {
@@ -98,7 +100,8 @@ export class Table implements RowTable<Tuple> {
     this.hasOldKey = this.#key.every(({ column }) => column.isIdentity);
     this.followsKey = this.hasOldKey && description.key.every((name) => key.includes(name));
     this.topic = options.topics.topicOf(description);
-    const schemas = tableSchemas(config, this.topic, SOURCE, key.length === 0 ? undefined : this.#key, this.#row);
+    const fields = this.#row.map(({ name, schema, column }) => ({ name, schema: withNativeText(schema, nativeTextOf(column, schema)) }));
+    const schemas = tableSchemas(config, this.topic, SOURCE, key.length === 0 ? undefined : this.#key, fields);
     this.keySchema = schemas.keySchema;
     this.valueSchema = schemas.valueSchema;
   }

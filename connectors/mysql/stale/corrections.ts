@@ -13,7 +13,22 @@ import { isBoolean, isDated } from '../types/cell.ts';
 
 export function correctionsOf(session: Session, catalog: Catalog): Correction[] {
   const reason = 'An earlier release changed some of its values, such as NULL to a default, or a large unsigned number to a negative one.';
-  return [{ revision: 1, reason, affectedTables: () => session.withConnection((sql) => findAlteredTables(sql, session, catalog)) }];
+  return [
+    { revision: 1, reason, affectedTables: () => session.withConnection((sql) => findAlteredTables(sql, session, catalog)) },
+    {
+      revision: 1,
+      reason: 'Its records do not name the collations of its texts.',
+      affectedTables: async () => findCollatedTables(session, catalog),
+    },
+  ];
+}
+
+/** Returns the tables with a key and texts. A view compares their texts as the server does only once their events name the collations. */
+function findCollatedTables({ filters }: Session, { definitions }: Catalog): string[] {
+  const hasText = (table: Table) =>
+    table.columns.some(({ name, charset, declaredType }) => charset && declaredType !== 'JSON' && filters.column(inSchema(table), name));
+  const keyed = definitions.tables().filter((table) => filters.captures(table) && recordKeyOf(filters, table).length > 0);
+  return keyed.filter(hasText).map(dottedName);
 }
 
 async function findAlteredTables(sql: Connection, session: Session, catalog: Catalog): Promise<string[]> {

@@ -11,6 +11,7 @@ import { readPublication, routeOf } from '../publication/publication.ts';
 import { sourceOf } from '../snapshot.ts';
 import { convertDefault } from '../types/defaults.ts';
 import { createCodec, isText, type TypeOptions } from '../types/index.ts';
+import { nativeTextOf } from '../types/native-texts.ts';
 
 /** @param captured Lists the tables under whose names records are written. */
 export function correctionsOf(database: Database, captured: () => Promise<readonly ListedTable[]>): Correction[] {
@@ -22,6 +23,7 @@ export function correctionsOf(database: Database, captured: () => Promise<readon
   return [
     correction('An earlier release has altered or left out some of its values.', findAltered),
     correction('An earlier release may have written placeholders for its large values.', findLarge),
+    correction('Its records do not say how the database compares its texts.', findOwnEqualities),
     correction('Its changes are not published.', findUnpublished),
   ];
 }
@@ -102,6 +104,18 @@ async function findLarge({ sql, config }: Database, tables: readonly ListedTable
   );
   const oids = new Set(large.map(({ oid }) => oid));
   return tables.filter(({ oid }) => oids.has(oid));
+}
+
+/** Returns the tables with a key whose texts have their own equality, such as a `citext`. A view needs the parameters that say so. */
+async function findOwnEqualities({ sql, config, filters, server }: Database, tables: readonly ListedTable[]): Promise<ListedTable[]> {
+  const keyed = tables.filter(({ identityColumns }) => identityColumns.length > 0);
+  const columns = (await listColumns(sql, keyed)).filter((column) => {
+    const schema = createCodec(column.type, { config, moneyScale: server.moneyScale })?.schema;
+    const { type, collation } = schema === undefined ? {} : nativeTextOf(column, schema);
+    const hasOwnEquality = /citext$|^inet$|^bpchar$/.test(type ?? '') || collation?.startsWith('nondeterministic:');
+    return hasOwnEquality && filters.column(column.table, column.name);
+  });
+  return [...new Set(columns.map(({ table }) => table))];
 }
 
 async function findUnpublished({ sql, server, config }: Database, tables: readonly ListedTable[]): Promise<ListedTable[]> {

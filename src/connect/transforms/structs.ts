@@ -4,6 +4,7 @@ import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
 import { isDate, isMap } from '../../base/realms.ts';
 import { Decimal } from '../../values/decimal.ts';
+import { NATIVE_PARAMETERS } from '../../values/native-text.ts';
 import { put } from '../../values/types.ts';
 import { DataError } from '../api/errors.ts';
 import type { Data, Field, Schema, Struct, Value } from '../api/record.ts';
@@ -106,6 +107,18 @@ export function bySchema<Derived extends object>(derive: (schema: Schema) => Der
     return derived;
   };
 }
+
+/**
+ * Returns a column's schema without the parameters that say how its database compares it. A key that is made from the column must not
+ * have them, or a new collation would change the key's bytes, and with them its partition.
+ */
+export const keySchemaOf = bySchema((schema): Schema => {
+  const { parameters = {}, ...rest } = schema;
+  const kept = Object.entries(parameters).filter(([name]) => !Object.values<string>(NATIVE_PARAMETERS).includes(name));
+  return kept.length === Object.keys(parameters).length
+    ? schema
+    : { ...rest, ...(kept.length > 0 && { parameters: Object.fromEntries(kept) }) };
+});
 
 /**
  * Returns a function that copies a struct and applies `convert` to the fields in `names`. If the struct has no schema, a named field that

@@ -2,7 +2,7 @@
 import { defineTransform } from '../api/plugin.ts';
 import type { Schema } from '../api/record.ts';
 import { KAFKA_PACKAGE, notEmpty, REPLACE_NULL } from './parts.ts';
-import { bySchema, copyFields, own, requiredField, structOf } from './structs.ts';
+import { bySchema, copyFields, keySchemaOf, own, requiredField, structOf } from './structs.ts';
 
 export const valueToKey = defineTransform({
   name: 'value-to-key',
@@ -11,9 +11,10 @@ export const valueToKey = defineTransform({
   config: { fields: { type: 'list', doc: 'The fields of the new key.', check: notEmpty }, ...REPLACE_NULL },
   create(config) {
     const names = [...new Set(config.fields)];
-    const schemaOf = bySchema(
-      (schema): Schema => ({ type: 'struct', fields: names.map((name) => requiredField(schema, name, 'value', 'fields')) }),
-    );
+    const schemaOf = bySchema((schema): Schema => {
+      const fields = names.map((name) => ({ name, schema: keySchemaOf(requiredField(schema, name, 'value', 'fields').schema) }));
+      return { type: 'struct', fields };
+    });
     return (record) => {
       const struct = structOf({ schema: record.valueSchema, value: record.value }, 'value');
       const keySchema = record.valueSchema && schemaOf(record.valueSchema);

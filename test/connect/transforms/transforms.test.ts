@@ -143,6 +143,12 @@ describe('with a schema', () => {
     expect(masked?.value).toEqual({ price: new Decimal(150n, 2) });
   });
 
+  test("ValueToKey leaves a column's collation out of the key", () => {
+    const valueSchema = struct({ code: { ...STRING, parameters: { '__flotilla.collation': 'mysql:utf8mb4_bin' } } });
+    const keyed = configured('ValueToKey', { fields: 'code' })({ valueSchema, value: { code: 'a' } });
+    expect(keyed?.keySchema).toEqual(struct({ code: STRING }));
+  });
+
   test('ValueToKey makes a key of fields', () => {
     const toKey = configured('ValueToKey', { fields: 'note' });
     expect(toKey(order)).toMatchObject({ ...order, keySchema: struct({ note: NOTE }), key: { note: null } });

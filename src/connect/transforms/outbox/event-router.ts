@@ -6,7 +6,7 @@ import { defineTransform, type TransformContext } from '../../api/plugin.ts';
 import type { ConnectRecord, Data, Header, Schema, Struct } from '../../api/record.ts';
 import { invalidRecord } from '../../api/safe-cause.ts';
 import { envelopeOf, rowOf } from '../change-event.ts';
-import { type MutableStruct, own } from '../structs.ts';
+import { keySchemaOf, type MutableStruct, own } from '../structs.ts';
 import { Expander } from './expand.ts';
 import { OutboxRow } from './row.ts';
 import { OUTBOX, type OutboxConfig, outboxProblems, PLACEMENTS, type Placement, parsePlacements } from './settings.ts';
@@ -87,7 +87,17 @@ class EventRouter {
     const topic = this.#topicOf(route);
     const { schema, value } = this.#valueOf(column('table.field.event.payload'), fields, row, route);
     const timestamp = this.#timestampOf(row, change);
-    return { ...record, topic, partition, timestamp, keySchema: key.schema, key: key.value, valueSchema: schema, value, headers };
+    return {
+      ...record,
+      topic,
+      partition,
+      timestamp,
+      keySchema: key.schema && keySchemaOf(key.schema),
+      key: key.value,
+      valueSchema: schema,
+      value,
+      headers,
+    };
   }
 
   get #allowsMissing(): boolean {

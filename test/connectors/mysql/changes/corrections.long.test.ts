@@ -6,6 +6,7 @@ import { KINDS, NAME, setUp, withBinlog } from './scene.ts';
 const WRONG = {
   null_default: ['int DEFAULT 5', 'NULL'],
   large: ['bigint unsigned', '9223372036854775808'],
+  text: ['varchar(9)', "'de'"],
   early: ['datetime', "'0099-12-31'"],
 };
 const RIGHT = {
@@ -13,7 +14,6 @@ const RIGHT = {
   no_default: ['int', 'NULL'],
   small: ['bigint unsigned', '9223372036854775807'],
   late: ['datetime', "'0100-01-01'"],
-  question: ["enum('?', 'x')", '1'],
 };
 
 describe.each(KINDS)('with %s', (kind) => {
@@ -25,7 +25,9 @@ describe.each(KINDS)('with %s', (kind) => {
       ([name, [type, value]]) => `CREATE TABLE ${name} (id int PRIMARY KEY, c ${type}); INSERT INTO ${name} VALUES (1, ${value});`,
     );
     const keyed = 'CREATE TABLE keyed (id bigint unsigned PRIMARY KEY); INSERT INTO keyed VALUES (1)';
-    const { start, stop, resume, connect, changes, stale } = await setUp(server(), statements.join('') + keyed);
+    // Without a key, it is not resynced for its collation.
+    const question = "; CREATE TABLE question (c enum('?', 'x')); INSERT INTO question VALUES (1)";
+    const { start, stop, resume, connect, changes, stale } = await setUp(server(), statements.join('') + keyed + question);
     await start();
     await stop();
     // Earlier releases stored no revision.
@@ -33,6 +35,6 @@ describe.each(KINDS)('with %s', (kind) => {
     await resume();
     for (const name of [...Object.keys(WRONG), 'keyed']) await changes(name, 2);
     await stale({});
-    for (const name of Object.keys(RIGHT)) expect(await changes(name), name).toHaveLength(1);
+    for (const name of [...Object.keys(RIGHT), 'question']) expect(await changes(name), name).toHaveLength(1);
   });
 });
