@@ -104,13 +104,12 @@ export interface QueryWarning {
   /**
    * - stopped: a persistent query that feeds a source is paused, has failed, or was terminated.
    * - incomplete: a persistent query that feeds a source has skipped or lost records or values.
-   * - skipped-rows: this query has failed on rows. With details, {@link QuerySummary} says that instead.
    * - unknown-field: the query names a field that no record has had so far.
    * - mixed-field: the query names a field whose values have several types, and so sort as text.
    * - ambiguous: PostgreSQL may give another answer for an expression. The message says how to write it clearly.
    * - omitted-field: the query selects all fields, and a record has one that was not known when the query started.
    */
-  readonly kind: 'stopped' | 'incomplete' | 'skipped-rows' | 'unknown-field' | 'omitted-field' | 'mixed-field' | 'ambiguous';
+  readonly kind: 'stopped' | 'incomplete' | 'unknown-field' | 'omitted-field' | 'mixed-field' | 'ambiguous';
   readonly message: string;
 }
 

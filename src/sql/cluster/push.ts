@@ -1,5 +1,6 @@
 /** Runs a push query. Its whole topology runs in memory, as one partition, without topics or groups of its own. */
 
+import { FlotillaError } from '../../base/errors.ts';
 import { MemoryRun } from '../../streams/memory-run.ts';
 import { PartitionTime } from '../../streams/task/partition-time.ts';
 import type { Failure } from '../../streams/task/policy.ts';
@@ -15,6 +16,7 @@ import { resolveQuery } from '../statements/resolve.ts';
 import { readsExistingRecords } from '../statements/settings.ts';
 import type { Query } from '../syntax/tree.ts';
 import { buildTopology } from '../topology/build.ts';
+import { SKIP_ADVICE } from '../topology/error-policy.ts';
 import type { ResultBatch } from './calls.ts';
 import { CapturedEnds } from './captured-ends.ts';
 import type { CatalogLog } from './catalog-log.ts';
@@ -83,6 +85,7 @@ export async function preparePush(
   async function* batches(): AsyncGenerator<ResultBatch> {
     while (results.left > 0) {
       const failure = await feed.next(take, run).then(undefined, (error: unknown) => ({ error }));
+      if (feed.lost > 0 && definition.policies.onError === 'fail') throw new FlotillaError('QUERY_FAILED', `${LOST} ${SKIP_ADVICE}`);
       yield results.takeBatch();
       if (failure && results.left > 0) throw failure.error;
     }

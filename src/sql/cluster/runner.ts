@@ -145,6 +145,7 @@ export class Runner {
     const onFailure = (failure: Failure) => this.#processingLog.rowFailed(this.#logged, failure);
     const built = await buildTopology(plan, {
       application,
+      queryId: this.query.id,
       functions,
       host,
       registry,

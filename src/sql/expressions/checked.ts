@@ -191,8 +191,8 @@ export interface Runtime {
   readonly functions: Functions;
   readonly settings: Readonly<Record<string, string>>;
   readonly host: Host;
-  /** Called with each failure that is turned into a null. */
-  report(error: unknown): void;
+  /** Called with each failure, and its row if that is known. It must not throw. The expression that failed gives null. */
+  report(error: unknown, row?: Row): void;
   /** If set, it is called when a time loses microseconds on which a result may depend. */
   readonly onTruncatedTime?: (() => void) | undefined;
   /**

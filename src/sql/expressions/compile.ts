@@ -157,7 +157,7 @@ function reportFailures(evaluate: Evaluate, runtime: Runtime): Evaluate {
     try {
       return evaluate(row);
     } catch (error) {
-      runtime.report(rowErrorOf(error));
+      runtime.report(rowErrorOf(error), row);
       return null;
     }
   };

@@ -12,7 +12,7 @@ import { parseNumeric } from '../expressions/numerics.ts';
 import { type Column, isSameType, type SqlType, type Struct, type StructType, typeText, type Value } from '../types.ts';
 import { carrierConversion } from './carriers.ts';
 import { type Convert, fieldFinder, orNull, type StoredType, same } from './codec.ts';
-import { jsonReaderOf } from './json-text.ts';
+import { exactNumbers, jsonReaderOf } from './json-text.ts';
 import { unfit } from './row-errors.ts';
 import { inRange, isWhole, scalarParser, scalarPrinter } from './scalars.ts';
 
@@ -24,7 +24,7 @@ const PER_MILLISECOND: Readonly<Record<string, bigint>> = { micros: 1_000n, nano
  * fit.
  */
 export function readConversion(stored: StoredType, wanted: SqlType): Convert {
-  if (stored.form === 'json') return jsonReaderOf(wanted) as (json: Value | JsonNode) => Value;
+  if (stored.form === 'json') return jsonReaderOf(wanted, exactNumbers) as (json: Value | JsonNode) => Value;
   const convert = containerReadConversion(stored, wanted) ?? scalarReadConversion(stored, wanted);
   const found = stored.kind === 'NULL' ? 'a type that SQL does not have' : stored.kind;
   return orNull(

@@ -5,11 +5,17 @@ import { many } from '../../base/format-value.ts';
 import { within } from '../../schema/mismatch.ts';
 import { RowSplitter } from '../../values/csv/rows.ts';
 import { RowError } from '../errors.ts';
+import { parseStandardBoolean } from '../expressions/casts.ts';
+import type { SqlType } from '../types.ts';
 import type { Layout, Reader, Writer } from './layout.ts';
+import { unfit } from './row-errors.ts';
 import { lenientText, scalarParser, scalarPrinter } from './scalars.ts';
 
-export function delimitedReader({ columns, format: { delimiter = ',' } }: Layout): Reader['read'] {
-  const fields = columns.map(({ name, type }, index) => ({ name, index, parse: scalarParser(type) }));
+export function delimitedReader({ columns, isExact, format: { delimiter = ',' } }: Layout): Reader['read'] {
+  // ksqlDB reads every text but `true` as false.
+  const parserOf = (type: SqlType) =>
+    isExact && type.kind === 'BOOLEAN' ? (text: string) => parseStandardBoolean(text) ?? unfit(type, text) : scalarParser(type);
+  const fields = columns.map(({ name, type }, index) => ({ name, index, parse: parserOf(type) }));
   return (bytes, row, at) => {
     const cells = new RowSplitter().take(lenientText(bytes, 0, bytes.length - Number(bytes.at(-1) === 0x0a)), delimiter, 'The line');
     if (cells === undefined) throw new RowError('The line has a quote that is not closed.');

@@ -8,7 +8,7 @@ import { parseInteger } from '../../java/numbers.ts';
 import { decimalOfBytes } from '../../values/refusals.ts';
 import type { Struct, StructType, Value } from '../types.ts';
 import type { StoredType } from './codec.ts';
-import { type JsonReader, type JsonWriter, jsonWriterOf, type WriteStyle } from './json-text.ts';
+import { exactNumbers, type JsonReader, type JsonWriter, jsonWriterOf, type WriteStyle } from './json-text.ts';
 import { unfit } from './row-errors.ts';
 import { inRange, isWhole } from './scalars.ts';
 
@@ -21,7 +21,7 @@ export function storedStyle(type: StoredType, usual: JsonReader): JsonReader {
   if (type.kind === 'DECIMAL' && type.form === 'base64')
     return (json) => (typeof json === 'string' ? decimalOfBytes(fromLenientBase64(json) ?? unfit(type, json), type.scale) : usual(json));
   if (type.form === 'entries') return entriesReader(usual);
-  if (type.kind !== 'STRUCT') return usual;
+  if (type.kind !== 'STRUCT') return exactNumbers(type, usual);
   if (type.form === 'union') return untaggedReader(type, usual);
   const defaults = type.fields.map((field) => [field.name, (field.type as StoredType).default ?? null] as const);
   return (json) =>

@@ -9,6 +9,7 @@ import { mapItems } from '../../values/refusals.ts';
 import { put } from '../../values/types.ts';
 import { dateText, parseDate, parseTime, parseTimestamp, timestampText } from '../expressions/times.ts';
 import type { Column, SqlType, Struct, Value } from '../types.ts';
+import type { Layout } from './layout.ts';
 import { rowError, unfit } from './row-errors.ts';
 import { inRange, isWhole, scalarParser, scalarPrinter, tryingParser } from './scalars.ts';
 
@@ -101,18 +102,28 @@ export function valueOfJson(type: SqlType, json: JsonNode): Value {
 
 const clientReaders = new WeakMap<SqlType, JsonReader>();
 
-/**
- * A {@link ReadStyle} that rejects numbers that do not fit an integer type exactly, instead of truncating or wrapping them. It also accepts
- * dates and times as text.
- */
-export function exactStyle(type: SqlType, usual: JsonReader): JsonReader {
+/** A {@link ReadStyle} that rejects numbers that do not fit an integer type exactly, instead of truncating or wrapping them. */
+export function exactNumbers(type: SqlType, usual: JsonReader): JsonReader {
   if (!isWhole(type)) return usual;
   return (json) => {
-    if (typeof json === 'string') return TIMES[type.kind]?.parse(json) ?? usual(json);
-    const digits = json instanceof JsonNumber ? Decimal.parse(json.text)?.withScale(0) : undefined;
+    if (!(json instanceof JsonNumber)) return usual(json);
+    const digits = Decimal.parse(json.text)?.withScale(0);
     const whole = digits && BigInt.asIntN(64, digits.unscaled) === digits.unscaled ? wrapped(digits, 64) : undefined;
     return inRange(type, whole) ?? unfit(type, json);
   };
+}
+
+/** Like {@link exactNumbers}, and also accepts dates and times in the forms of SQL's literals. */
+export function exactStyle(type: SqlType, usual: JsonReader): JsonReader {
+  const read = exactNumbers(type, usual);
+  const time = TIMES[type.kind];
+  return time === undefined ? read : (json) => (typeof json === 'string' ? time.parse(json) : undefined) ?? read(json);
+}
+
+/** Returns the style in which the JSON of a layout is read. */
+export function readStyleOf({ format, isExact }: Layout): ReadStyle | undefined {
+  if (format.isSampled) return exactStyle;
+  return isExact ? exactNumbers : undefined;
 }
 
 /** Parses a JSON document, which may begin with a byte order mark. @throws Mismatch if it is invalid or nested too deeply. */

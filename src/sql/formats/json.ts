@@ -4,14 +4,14 @@ import { Mismatch } from '../../schema/mismatch.ts';
 import { type Column, type Struct, structOf, type Value } from '../types.ts';
 import { GIVE_UP, JsonInput, NO_BYTES, OPEN_OBJECT } from './json-input.ts';
 import { objectScannerOf, scannerOf } from './json-scanner.ts';
-import { exactStyle, jsonReaderOf, jsonWriterOf, memberWriters, parseDocument, RECORD_STYLE, type ReadStyle } from './json-text.ts';
+import { jsonReaderOf, jsonWriterOf, memberWriters, parseDocument, RECORD_STYLE, type ReadStyle, readStyleOf } from './json-text.ts';
 import type { Layout, Reader, Writer } from './layout.ts';
 import { spreader, typeOf } from './rows.ts';
 import { lenientText } from './scalars.ts';
 
 export function jsonReader(layout: Layout, needed: ReadonlySet<number> | undefined): Reader['read'] {
   if (layout.format.hasEnvelope) return envelopeReader(layout);
-  const style = layout.format.isSampled ? exactStyle : undefined;
+  const style = readStyleOf(layout);
   const scan = scanner(layout, needed, style);
   const read = jsonReaderOf(typeOf(layout), style);
   const spread = spreader(layout);

@@ -41,8 +41,11 @@ export interface Layout {
   readonly columns: readonly Column[];
   /** False if there is a single column that is stored as a bare value, without a record around it. */
   readonly isWrapped: boolean;
-  /** True if a writer must keep each value or fail, as outside ksqlDB's dialect. It is not stored. See `exact-layout.ts`. */
-  readonly isExact?: true;
+  /**
+   * True if a reader or a writer must keep each value or fail, as outside ksqlDB's dialect, which reads 19.99 as the INT 19. It is not
+   * stored. See `exact-layout.ts` for writers.
+   */
+  readonly isExact?: boolean;
 }
 
 /** Describes how a query uses a source whose columns were guessed from sampled records, instead of being declared. Plans store it. */

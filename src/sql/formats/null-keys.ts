@@ -4,9 +4,9 @@
  *
  *   JSON                      the document `null`, with a space after it if the column is JSON
  *   KAFKA, NUMERIC            the text `null`
- *   KAFKA, STRING or JSON     the byte 0xFF, which no UTF-8 has
+ *   any other                 the byte 0xFF, which is no UTF-8, no number of Kafka's, no Protobuf message, and no schema's id
  *
- * Other keys have no such bytes that their usual deserializers would read.
+ * A key of the type BYTES in the format KAFKA has no such bytes.
  */
 import type { Layout } from './layout.ts';
 
@@ -19,6 +19,7 @@ export function nullKeyOf({ format, columns: [column, other] }: Layout): Uint8Ar
   const { kind } = column.type;
   // A JSON column can hold JSON's `null`, which is a different GROUP BY group than SQL's NULL. A trailing space tells the two keys apart.
   if (format.name === 'JSON') return kind === 'JSON' ? SPACED_NULL : NULL_TEXT;
-  if (format.name !== 'KAFKA') return undefined;
-  return kind === 'NUMERIC' ? NULL_TEXT : kind === 'STRING' || kind === 'JSON' ? NO_UTF8 : undefined;
+  if (format.name !== 'KAFKA') return NO_UTF8;
+  if (kind === 'BYTES') return undefined;
+  return kind === 'NUMERIC' ? NULL_TEXT : NO_UTF8;
 }

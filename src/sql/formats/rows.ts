@@ -55,7 +55,7 @@ export function rowReader(layout: Layout, { type, read }: Codec, needed?: Readon
 export function rowWriter(layout: Layout, { type, write }: Codec, isExact = true): (values: readonly Value[]) => Uint8Array | null {
   if (layout.isWrapped && type.kind === 'STRUCT') {
     const build = structWriteConversion(layout.columns, type, isExact, (_, index) => (values: readonly Value[]) => values[index] as Value);
-    const checkNulls = layout.isExact && nullCheckerOf(type);
+    const checkNulls = layout.isExact ? nullCheckerOf(type) : undefined;
     return (values) => {
       const struct = build(values);
       checkNulls?.(struct);

@@ -11,7 +11,7 @@ import { streamBody } from './chunks.ts';
 import { failureOf, invalid, refusal, statementFailure } from './failures.ts';
 import { arrayFormat, printFormat, protobufFormat, type ResponseFormat, socketFormat, streamFormat } from './response-formats.ts';
 import { parseDiscreetly } from './secrets.ts';
-import { warningsOf, warningsText } from './warnings.ts';
+import { warningsText } from './warnings.ts';
 
 /** The longest warnings trailer, because clients limit the size of trailers. */
 const MAX_TRAILER_CHARS = 4_000;
@@ -108,9 +108,8 @@ function textOf({ row, failure }: LookupResult, form: ResponseFormat, context: R
 }
 
 function trailerOf(query: QueryFacts): string | undefined {
-  const warnings = [...warningsOf(query)];
-  // If the warnings are too long for a trailer, drops them from the front. The last one matters most: it counts the rows that failed, which
-  // was not known when the response's header was sent.
+  const warnings = [...(query.warnings?.() ?? [])];
+  // Drops warnings from the front if they are too long for a trailer. The last ones were not known when the header was sent.
   while (warningsText(warnings).length > MAX_TRAILER_CHARS) warnings.shift();
   return warnings.length === 0 ? undefined : warningsText(warnings);
 }

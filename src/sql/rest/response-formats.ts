@@ -13,7 +13,7 @@ import { generateProtoFile } from '../formats/protobuf-schema.ts';
 import { type Column, columnText, type Row, typeText, type Value } from '../types.ts';
 import type { ScriptRequest } from './bodies.ts';
 import { fieldOf } from './shapes.ts';
-import { WarningsMember, warningsOf } from './warnings.ts';
+import { WarningsMember } from './warnings.ts';
 
 const YEAR_10000_MS = 253_402_300_800_000;
 
@@ -44,7 +44,7 @@ export interface ResponseFormat {
 export function streamFormat(query: QueryFacts, { hasDetails, hasTombstones }: ScriptRequest, isArray: boolean): ResponseFormat {
   const values = rowWriter(query.columns);
   const item = isArray ? (json: string) => `,${json}` : (json: string) => `${json}\n`;
-  const warnings = new WarningsMember(() => (hasDetails ? (query.warnings?.() ?? []) : warningsOf(query)));
+  const warnings = new WarningsMember(() => query.warnings?.() ?? []);
   let reported = 0;
   const summary = () => {
     const { count, first = null } = query.failures();
@@ -113,7 +113,7 @@ function itemsFormat(query: QueryFacts, limit: number | undefined, more: object,
   // A push query ends each line at once, so that a client that reads line by line sees each row immediately. A final item always follows,
   // so each line can end with a comma.
   const item = isPush ? (json: string) => `${json},\n` : (json: string) => `,\n${json}`;
-  const warnings = new WarningsMember(() => warningsOf(query));
+  const warnings = new WarningsMember(() => query.warnings?.() ?? []);
   let rows = 0;
   return {
     head() {
@@ -139,7 +139,7 @@ function itemsFormat(query: QueryFacts, limit: number | undefined, more: object,
 /** The format of `/ws/query`: one line for each WebSocket message. The first message lists the columns. */
 export function socketFormat(query: QueryFacts): ResponseFormat {
   const values = rowWriter(query.columns);
-  const warnings = new WarningsMember(() => (query.kind === 'print' ? [] : warningsOf(query)));
+  const warnings = new WarningsMember(() => (query.kind === 'print' ? [] : (query.warnings?.() ?? [])));
   return {
     head: () => (query.kind === 'print' ? '' : `[${query.columns.map((column) => warnings.addCurrentTo(fieldOf(column))).join(',')}]\n`),
     beginBatch: () => void warnings.refresh(),

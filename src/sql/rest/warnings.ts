@@ -2,19 +2,7 @@
  * Adds warnings to a query's response. They go into an extra member of an existing JSON object, such as a row, which ksqlDB's clients
  * ignore. Those clients would mistake a separate object for a row or an error.
  */
-import { many } from '../../base/format-value.ts';
 import type { QueryWarning } from '../../contracts/sql-http.ts';
-import type { QueryFacts } from '../cluster/engine.ts';
-
-const MAX_CAUSE_CHARS = 300;
-
-export function warningsOf(query: QueryFacts): readonly QueryWarning[] {
-  const ofSources = query.warnings?.() ?? [];
-  const { count, first } = query.failures();
-  if (count === 0) return ofSources;
-  const cause = first === undefined ? '' : ` The first failure: ${first.slice(0, MAX_CAUSE_CHARS)}`;
-  return [...ofSources, { kind: 'skipped-rows', message: `The query has failed on ${many(count, 'row')}.${cause}` }];
-}
 
 /**
  * Serializes warnings as JSON in ASCII, which a trailer requires. Backticks and brackets in messages are escaped, because some clients

@@ -5,13 +5,15 @@ import { edits, keptBy, type PersistentQuery } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import { resolveType } from '../expressions/type-names.ts';
-import { sourcesOf } from '../plan/steps.ts';
-import type { Name, Statement, StatementOf } from '../syntax/tree.ts';
+import { PLAN_VERSION, sourcesOf } from '../plan/steps.ts';
+import type { Name, Property, Statement, StatementOf } from '../syntax/tree.ts';
 import { typeText } from '../types.ts';
 import type { CatalogChange, StatementContext } from './context.ts';
 import { alter, create } from './create.ts';
+import { errorHandlingOf, newDeadLetterTopicsIn } from './error-handling.ts';
 import { commandIdOf, requireControl, sourceOfKind } from './lifecycle.ts';
-import { startQuery } from './persistent.ts';
+import { checkNoCycle, startQuery } from './persistent.ts';
+import { PROPERTIES, Properties } from './properties.ts';
 import { adviceToEnd, isRefusal, mayDescribe, queryNamed, sourceNamed, unnamedRefusal } from './refusals.ts';
 import { withErrorPlace } from './storage.ts';
 import { checkQueriesAgainstViews, refuseViewAsTarget } from './view-rules.ts';
@@ -42,8 +44,11 @@ export function prepareChange(
     if (isForStreamsAndTables && 'target' in statement) refuseViewAsTarget(statement.target.name, context.catalog);
     const change = await run(statement, context);
     checkQueriesAgainstViews(change.edits, context.catalog);
+    const deadLetterTopics = newDeadLetterTopicsIn(change.edits, context);
+    for (const topic of deadLetterTopics) await context.topics.require('write', topic);
     check?.(change.edits);
     await change.provision?.();
+    for (const name of deadLetterTopics) await context.topics.create({ name, partitions: undefined, replicas: undefined, configs: {} });
     return change;
   });
 }
@@ -123,17 +128,19 @@ async function dropType(
 const DONE = { TERMINATE: 'terminated', PAUSE: 'paused', RESUME: 'resumed' };
 
 /** Runs TERMINATE, PAUSE or RESUME. The caller must own the query, or have the right to write its result topic. */
-async function control({ action, queryId }: StatementOf<'control'>, context: StatementContext): Promise<CatalogChange> {
+async function control({ action, queryId, properties }: StatementOf<'control'>, context: StatementContext): Promise<CatalogChange> {
   const { catalog, topics, owner } = context;
   const keepsSource = (query: PersistentQuery) => keptBy(query) === 'source-table';
   const endsView = (query: PersistentQuery) => action === 'TERMINATE' && keptBy(query) === 'view';
   const all = [...catalog.queries.values()].filter((query) => !keepsSource(query) && !endsView(query));
   const queries = queryId === undefined ? all : [await queryNamed(queryId, context)];
   for (const query of queries) {
-    if (keepsSource(query)) throw new SqlError(`${query.id} keeps a SOURCE TABLE. It ends with DROP TABLE ${query.target}.`);
+    if (keepsSource(query) && properties === undefined)
+      throw new SqlError(`${query.id} keeps a SOURCE TABLE. It ends with DROP TABLE ${query.target}.`);
     if (endsView(query)) throw new SqlError(`${query.id} keeps a view. It ends with DROP MATERIALIZED VIEW ${query.target}.`);
     if (query.owner.principal === owner.principal) continue;
-    const topic = query.plan.sink?.topic as string;
+    // The query of a SOURCE TABLE has no sink.
+    const { topic } = query.plan.sink ?? (sourcesOf(query.plan.root)[0] as Source);
     await topics.require('write', topic).catch(async (error: unknown) => {
       if (!isRefusal(error) || (await mayDescribe(topic, context))) throw error;
       if (queryId !== undefined) throw unnamedRefusal(owner.principal, `write on the topic that ${queryId.name} writes`, 'EXPLAIN');
@@ -141,9 +148,20 @@ async function control({ action, queryId }: StatementOf<'control'>, context: Sta
       throw new FlotillaError('TOPIC_AUTHORIZATION_FAILED', `ALL includes a query that ${owner.principal} may not control. ${advice}`);
     });
   }
+  const changed = properties === undefined ? queries : [await withErrorHandling(queries[0] as PersistentQuery, properties, context)];
   return {
-    edits: queries.map((query) => edits.query(query.id, action === 'TERMINATE' ? null : { ...query, isPaused: action === 'PAUSE' })),
+    edits: changed.map((query) => edits.query(query.id, action === 'TERMINATE' ? null : { ...query, isPaused: action === 'PAUSE' })),
     commandId: `${action.toLowerCase()}/${queryId === undefined ? 'ALL' : queries[0]?.id}/execute`,
     message: `Query ${DONE[action]}.`,
   };
+}
+
+/** Applies the properties of RESUME … WITH. The query keeps its state and its position. */
+async function withErrorHandling(query: PersistentQuery, given: readonly Property[], context: StatementContext): Promise<PersistentQuery> {
+  const handling = errorHandlingOf(new Properties(given, PROPERTIES.control), query.plan.settings);
+  const plan = { ...query.plan, ...handling, version: PLAN_VERSION };
+  // The query writes dead letters with its owner's rights, so the caller could otherwise get at records that it may not read.
+  if (plan.deadLetterTopic !== undefined) for (const { topic } of sourcesOf(plan.root)) await context.topics.require('read', topic);
+  checkNoCycle(plan, context);
+  return { ...query, plan, revision: query.revision + 1 };
 }

@@ -19,6 +19,7 @@ import { isSameType } from '../types.ts';
 import { withLoadedLookups } from './backlog.ts';
 import type { CatalogChange, NewTopic, StatementContext } from './context.ts';
 import { planContinuation, planTakeover } from './earlier-results.ts';
+import { errorHandlingOf } from './error-handling.ts';
 import { fitToSink } from './insert-select.ts';
 import { checkReplacement, commandIdOf, findExisting, newQuery, requireControl, skipExisting } from './lifecycle.ts';
 import { PROPERTIES, Properties } from './properties.ts';
@@ -55,7 +56,7 @@ export async function prepare(
   const stored = replaced === undefined ? { ...planned, root: await withLoadedLookups(planned.root, isWhole, context) } : planned;
   const warnings = [...resolution.warnings(), ...new FieldNotes().warningsOf(sourcesOf(stored.root))];
   const settings = withDialectOf(replaced, context.settings);
-  const shared = { dialect: dialect.name, settings, deadLetterTopic: properties.topic('DEAD_LETTER_TOPIC') };
+  const shared = { dialect: dialect.name, ...errorHandlingOf(properties, settings) };
   if (statement.kind === 'insertSelect') {
     const sink = await resolveWritableSource(statement.target, context);
     // Checks the right first, because the error for mismatched columns lists the target's columns.
@@ -144,7 +145,7 @@ export async function startQuery(statement: PersistentStatement, context: Statem
   if (existing !== undefined && statement.kind === 'createAs' && statement.ifNotExists) return skipExisting(statement, existing, context);
   if (existing !== undefined) await requireControl(existing, context);
   const { plan, missing, warnings: ofPlan } = await prepare(statement, context, 'write');
-  const { sink, deadLetterTopic } = plan;
+  const { sink } = plan;
   const replaced = existing && catalog.creatorOf(name);
   if (existing !== undefined) checkReplacement(existing, sink, context, true);
   const lost = replaced && stateLostBy(replaced.plan, plan);
@@ -153,13 +154,10 @@ export async function startQuery(statement: PersistentStatement, context: Statem
       `OR REPLACE cannot keep the state of ${name}, because the new query changes ${lost}. Drop it, or choose a new name.`,
     );
   checkNoCycle(plan, context);
-  if (deadLetterTopic !== undefined) await topics.require('write', deadLetterTopic);
   if (statement.kind === 'createAs' && existing === undefined) await checkNewName(sink, context);
   const provision = async () => {
     await openEncoder(sink, dialectOfPlan(plan), topics.registry, signal);
     if (missing !== undefined) await topics.create(missing);
-    if (deadLetterTopic !== undefined)
-      await topics.create({ name: deadLetterTopic, partitions: undefined, replicas: undefined, configs: {} });
   };
   const read = sourcesOf(plan.root);
   const isTakeover = statement.kind === 'createAs' && missing === undefined;

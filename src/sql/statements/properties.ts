@@ -14,11 +14,14 @@ const OF_CREATE = [
   ...OF_FORMAT.flatMap((name) => [`KEY_${name}`, `VALUE_${name}`]),
 ];
 
+const OF_ERRORS = ['ON_ERROR', 'DEAD_LETTER_TOPIC'];
+
 export const PROPERTIES = {
   create: [...OF_CREATE, 'WINDOW_TYPE', 'WINDOW_SIZE', 'WINDOW_TIME_ZONE', 'SOURCE_CONNECTOR'],
-  createAs: [...OF_CREATE, 'TTL', 'DEAD_LETTER_TOPIC'],
-  createView: ['KAFKA_TOPIC', 'PARTITIONS', 'REPLICAS', 'VALUE_FORMAT', 'FORCE'],
-  insertSelect: ['QUERY_ID', 'DEAD_LETTER_TOPIC'],
+  createAs: [...OF_CREATE, 'TTL', ...OF_ERRORS],
+  createView: ['KAFKA_TOPIC', 'PARTITIONS', 'REPLICAS', 'VALUE_FORMAT', 'FORCE', ...OF_ERRORS],
+  insertSelect: ['QUERY_ID', ...OF_ERRORS],
+  control: OF_ERRORS,
   assertTopic: ['PARTITIONS', 'REPLICAS'],
 } as const;
 

@@ -15,6 +15,7 @@ export const TOPIC_PREFIX = 'ksql.output.topic.name.prefix';
 export const SUBSTITUTES = 'ksql.variable.substitution.enable';
 export const THROW_ON_BAD_TIME = 'ksql.timestamp.throw.on.invalid';
 export const DIALECT = 'flotilla.sql.dialect';
+export const ON_ERROR = 'flotilla.sql.on.error';
 export const QUIET_AFTER = 'flotilla.quiet.after.ms';
 export const MAX_TIME_AHEAD = 'flotilla.max.time.ahead.ms';
 
@@ -35,7 +36,18 @@ export const SETTINGS: ReadonlyMap<string, Setting> = new Map<string, Setting>([
   [DEFAULT_VALUE_FORMAT, { doc: 'The format of values if WITH names none.', fallback: undefined, values: FORMAT_NAMES }],
   [WRAP_SINGLE_VALUES, { doc: 'Whether a value of one column is a record, if WITH does not say.', fallback: 'true', values: FLAG }],
   [TOPIC_PREFIX, { doc: "Goes before a result's name to make its topic's.", fallback: '', values: 'text' }],
-  [THROW_ON_BAD_TIME, { doc: 'Whether a wrong time stops a query. Otherwise its row is dropped.', fallback: 'false', values: FLAG }],
+  [
+    ON_ERROR,
+    {
+      doc: 'What a failed record does. fail stops the query. With skip, an unreadable record is left out, and a failed expression is null.',
+      fallback: 'fail',
+      values: ['fail', 'skip'],
+    },
+  ],
+  [
+    THROW_ON_BAD_TIME,
+    { doc: 'Whether a wrong time stops a query or drops its row, unlike other failures.', fallback: undefined, values: FLAG },
+  ],
   [
     QUIET_AFTER,
     {

@@ -16,6 +16,7 @@ import type { ViewPlan } from '../views/plan/steps.ts';
 import { inputTreeOf, type PlannedView, planView } from '../views/plan/view.ts';
 import type { CatalogChange, NewTopic, StatementContext } from './context.ts';
 import { isSameDefinition, isSameReading } from './definitions.ts';
+import { errorHandlingOf } from './error-handling.ts';
 import { checkKeepsHistory, fetchInputMarks } from './history.ts';
 import { commandIdOf, findExisting, newQuery, requireControl, skipExisting } from './lifecycle.ts';
 import { checkNoCycle } from './persistent.ts';
@@ -57,7 +58,7 @@ export async function prepareView(statement: CreateView, given: StatementContext
     root,
     view,
     sink,
-    settings: given.settings,
+    ...errorHandlingOf(properties, given.settings),
   } as const;
   return { plan, missing, warnings: [...warnings, ...new FieldNotes().warningsOf(sourcesOf(root))] };
 }

@@ -132,7 +132,9 @@ function readTopic(cursor: Cursor): Name {
 }
 
 function readControl(cursor: Cursor, action: 'TERMINATE' | 'PAUSE' | 'RESUME'): StatementBody {
-  return { kind: 'control', action, queryId: cursor.take('ALL') ? undefined : cursor.name("a query's id") };
+  const queryId = cursor.take('ALL') ? undefined : cursor.name("a query's id");
+  const hasProperties = action === 'RESUME' && queryId !== undefined && cursor.take('WITH');
+  return { kind: 'control', action, queryId, ...(hasProperties && { properties: readProperties(cursor) }) };
 }
 
 function readAssignedString(cursor: Cursor): string {

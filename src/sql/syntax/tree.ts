@@ -335,8 +335,13 @@ export type StatementBody =
   | { readonly kind: 'createType'; readonly target: Name; readonly ifNotExists: boolean; readonly type: TypeNode }
   | { readonly kind: 'dropType'; readonly target: Name; readonly ifExists: boolean }
   | { readonly kind: 'query'; readonly query: Query }
-  /** TERMINATE, PAUSE or RESUME. `queryId` is undefined for ALL. */
-  | { readonly kind: 'control'; readonly action: 'TERMINATE' | 'PAUSE' | 'RESUME'; readonly queryId: Name | undefined }
+  /** TERMINATE, PAUSE or RESUME. `queryId` is undefined for ALL. Only RESUME of one query can have `properties`. */
+  | {
+      readonly kind: 'control';
+      readonly action: 'TERMINATE' | 'PAUSE' | 'RESUME';
+      readonly queryId: Name | undefined;
+      readonly properties?: readonly Property[];
+    }
   | {
       readonly kind: 'show';
       readonly what: ShowTarget | 'CONNECTOR PLUGINS' | 'MATERIALIZED VIEWS';

@@ -14,6 +14,7 @@ import type { Row } from '../types.ts';
 import { buildViewTopology } from '../views/run/topology.ts';
 import { buildAggregate } from './aggregates.ts';
 import { type BuildContext, type BuiltStep, ExpressionFailures } from './context.ts';
+import { policiesOf } from './error-policy.ts';
 import { buildJoin } from './joins.ts';
 import type { Key } from './keys.ts';
 import type { BuildOptions } from './options.ts';
@@ -63,12 +64,7 @@ export async function buildTopology(stored: Plan, options: BuildOptions): Promis
   const definition: Definition = {
     topology: building.graph,
     tables: new Map(materialized && [[RESULT, materialized.table as Queryable]]),
-    policies: {
-      onError: plan.deadLetterTopic === undefined ? 'skip' : { deadLetter: plan.deadLetterTopic },
-      onLate: 'skip',
-      impliedGraces: { steps: new Set(steps.flatMap(impliedGraceOf)), error: LATE_WITHOUT_GRACE },
-      onFailure: options.onFailure,
-    },
+    policies: { ...policiesOf(plan, options), impliedGraces: { steps: new Set(steps.flatMap(impliedGraceOf)), error: LATE_WITHOUT_GRACE } },
     idleAfterMs: plan.ttlMs === undefined || hasWindows ? undefined : EXPIRY_IDLE_MS,
     quietAfterMs: limitIn(plan.settings, QUIET_AFTER) ?? DEFAULT_QUIET_AFTER_MS,
     maxTimeAheadMs: limitIn(plan.settings, MAX_TIME_AHEAD),

@@ -42,7 +42,7 @@ export function compileExplosion(calls: readonly CheckedCall[], runtime: Runtime
         chargeBuilt(results as Value[]);
         return results;
       } catch (error) {
-        runtime.report(error);
+        runtime.report(error, row);
         return [];
       }
     });

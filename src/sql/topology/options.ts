@@ -10,6 +10,8 @@ import type { SchemaListener } from './records.ts';
 
 export interface BuildOptions {
   readonly application: string;
+  /** The id of a persistent query, for the advice in its errors. */
+  readonly queryId?: string | undefined;
   readonly functions: Functions;
   readonly host: Host;
   readonly registry: Registry;

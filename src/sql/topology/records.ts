@@ -13,7 +13,7 @@ import { changeValueReader, withoutChangeEvents } from '../formats/changes/value
 import { openGuessedReader, openReader } from '../formats/index.ts';
 import type { FieldListener, Reader, Registry } from '../formats/layout.ts';
 import { timestampParser } from '../functions/times/index.ts';
-import type { Row, Value } from '../types.ts';
+import type { DialectName, Row, Value } from '../types.ts';
 import { type Key, keyOf, NULL_GROUP, nullKeyIn, splitWindow } from './keys.ts';
 
 /** A decoded record. Its key and time are separate from the row, because a tombstone has them too. */
@@ -52,6 +52,8 @@ export interface SchemaListener {
 export interface DecoderOptions {
   /** See `Plan.rules`. */
   readonly hasFirstRules?: boolean;
+  /** With `ksqldb`, a value that does not fit its declared column is changed until it does. Default: `postgresql`. */
+  readonly dialect?: DialectName;
   readonly listener?: FieldListener | undefined;
   readonly schemas?: SchemaListener | undefined;
 }
@@ -113,7 +115,7 @@ export class RowDecoder {
     needed: readonly number[] | undefined,
     registry: Registry,
     signal: AbortSignal,
-    { hasFirstRules = false, listener, schemas }: DecoderOptions = {},
+    { hasFirstRules = false, dialect = 'postgresql', listener, schemas }: DecoderOptions = {},
   ): Promise<RowDecoder> {
     const places = columnIndexesOf(source, 'value');
     const wanted = new Set([...(needed ?? places), timeIndexOf(source)]);
@@ -133,7 +135,7 @@ export class RowDecoder {
       return new RowDecoder(source, changeKeyReader(layoutOf(source, 'key'), registry, onNewSchema), value, needed, misfits, schemas);
     }
     const readerOf = (part: 'key' | 'value', used: ReadonlySet<number> | undefined) => {
-      const layout = layoutOf(source, part);
+      const layout = { ...layoutOf(source, part), isExact: dialect === 'postgresql' };
       return guess === undefined
         ? openReader(layout, registry, signal, used)
         : openGuessedReader(layout, registry, signal, used, { guess, listener, misfit });
@@ -201,7 +203,9 @@ export class RowDecoder {
   #misfitOf({ offset }: SourceRecord, partition: number): RowError | undefined {
     const { first } = this.#misfits;
     if (first === undefined) return undefined;
-    return new RowError(`The record at offset ${offset} of partition ${partition} of ${this.source.topic} gives a null. ${first}`);
+    return new RowError(
+      `The record at offset ${offset} of partition ${partition} of ${this.source.topic} does not fit its columns. ${first}`,
+    );
   }
 
   #readKey(bytes: Uint8Array, row: Row): Key {

@@ -28,6 +28,8 @@ export interface Policies {
    * transaction is later aborted.
    */
   readonly onFailure?: ((failure: Failure) => void) | undefined;
+  /** Returns the error with which the policy `fail` stops the task, or undefined to skip the record. Default: a {@link StepFailedError}. */
+  readonly stopErrorOf?: ((place: FailurePlace, cause: unknown) => Error | undefined) | undefined;
 }
 
 /** The option whose policy applies to a record: `onError` if it failed, or `onLate` if it came late. */
@@ -54,7 +56,7 @@ export function keyTextOf(key: unknown): string | undefined {
   return typeof data === 'string' ? data.slice(0, MAX_KEY_CHARS) : textOf(data.subarray(0, MAX_KEY_CHARS));
 }
 
-function failureTextOf({ step, topic, partition, offset, key }: FailurePlace, cause: unknown): string {
+export function failureTextOf({ step, topic, partition, offset, key }: FailurePlace, cause: unknown): string {
   const record = `${topic}-${partition}${offset === undefined ? '' : ` at offset ${offset}`}`;
   return `The step '${step}' failed on a record of ${record}: ${sentenceOf(cause)}${key === undefined ? '' : ` Its key is '${key}'.`}`;
 }

@@ -291,14 +291,17 @@ export class Task implements StepOwner {
     const policy = policies[option];
     const place = { ...this.#placeOf(step, 'offset' in record ? record : undefined), key: keyTextOf(key) };
     if (stopsTask(error)) throw withPlace(error, place);
-    if (policy === 'fail') throw new StepFailedError(place, option, error);
+    if (policy === 'fail') {
+      const stop = policies.stopErrorOf ? policies.stopErrorOf(place, error) : new StepFailedError(place, option, error);
+      if (stop !== undefined) throw stop;
+    }
     if (policy === 'skip' && error instanceof UnskippableError) throw error.at(place);
     const count = ++this.counts[option === 'onLate' ? 'late' : 'failed'];
     if (option === 'onError') this.firstFailure ??= messageOf(error);
     if (option === 'onError') policies.onFailure?.({ ...place, application, record, error });
     if (option === 'onLate') this.losses.add('late', place);
-    else this.losses.add(policy === 'skip' ? 'skipped' : 'dead', place, error);
-    if (policy !== 'skip') {
+    else this.losses.add(typeof policy === 'object' ? 'dead' : 'skipped', place, error);
+    if (typeof policy === 'object') {
       const failure = { ...place, application, record, error, attempts, topicId: this.#options.topicIdOf?.(place.topic) };
       const target = { ...limitsOf(policy.deadLetter, this.#options), topic: policy.deadLetter, compressions };
       this.send(buildDeadLetter(target, failure, Math.floor(environment.wallMs())));

@@ -51,11 +51,11 @@ it('ksqldb-client for Node', async () => {
   expect(await client.query('SELECT * FROM nothing;')).toMatchObject({ status: 400, error: { error_code: 40001 } });
 
   await client.executeStatement('PAUSE CTAS_SUMS_0;');
-  expect(await client.query('SELECT word, total / 0 AS x FROM sums;')).toMatchObject({
+  expect(await client.query('SELECT word FROM sums;')).toMatchObject({
     error: undefined,
-    data: { metadata: { warnings: [{ kind: 'stopped' }, { kind: 'skipped-rows' }] }, rows: [{ WORD: 'a', X: null }] },
+    data: { metadata: { warnings: [{ kind: 'stopped' }] }, rows: [{ WORD: 'a' }] },
   });
-  const failing = "SET 'auto.offset.reset'='earliest'; SELECT n / 0 AS x FROM words EMIT CHANGES LIMIT 1;";
+  const failing = "SET 'flotilla.sql.on.error'='skip'; SELECT n / 0 AS x FROM words EMIT CHANGES LIMIT 1;";
   expect(await client.query(failing)).toMatchObject({ error: undefined, data: { rows: [{ X: null }] } });
   await client.disconnect();
 });
@@ -73,7 +73,7 @@ it('ksql-python-ng', async () => {
     push: rows,
     error: expect.stringContaining('Did you mean VISITS?'),
     warned: new Array(2).fill(['a None', 'b None']),
-    warnedItems: [{ header: {}, warnings: [{ kind: 'skipped-rows' }] }, { row: {} }, { row: {} }, { finalMessage: 'Query Completed' }],
+    warnedItems: [{ header: {}, warnings: [{ kind: 'unknown-field' }] }, { row: {} }, { row: {} }, { finalMessage: 'Query Completed' }],
     items: [{ header: { schema: '`PAGE` STRING' } }, { row: { columns: ['a'] } }, { finalMessage: 'Limit Reached' }],
   });
 });

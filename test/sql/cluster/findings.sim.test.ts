@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { QueryCollector } from '../../../src/admin/flows/queries.ts';
 import { collectorOn } from '../../streams/collector.ts';
-import { EARLIEST, LATEST, sleep, withWorkers } from './workers.ts';
+import { EARLIEST, LATEST, SKIPPING, sleep, withWorkers } from './workers.ts';
 
 const EVENTS = `CREATE STREAM events (k STRING KEY, t BIGINT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON', PARTITIONS=2, TIMESTAMP='t');`;
 const COUNTS = `CREATE TABLE counts AS SELECT t % 2 AS odd, COUNT(*) AS n FROM events
@@ -25,7 +25,7 @@ it('lists failures until they are fixed, and still lists losses after a crash', 
     await send('{"t": -5}');
     const place = { topic: 'events', partition: 1, offset: 1 };
     await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'query-failed', place }]));
-    await workers.run(COUNTS.replace('CREATE', 'CREATE OR REPLACE'));
+    await workers.run(COUNTS.replace('CREATE', 'CREATE OR REPLACE'), { settings: SKIPPING });
     await send('{"t": 1000}');
     const late = { kind: 'query-late', count: 1 };
     await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'query-skipped', count: 1, place }, late]));
@@ -37,7 +37,7 @@ it('lists failures until they are fixed, and still lists losses after a crash', 
     await cluster.until(async () => expect(await findings()).toMatchObject([{ kind: 'query-skipped', count: 2 }, late]));
     await workers.run(
       `DROP TABLE counts; CREATE SOURCE TABLE rows1 (k STRING PRIMARY KEY, t BIGINT) WITH (KAFKA_TOPIC='events', VALUE_FORMAT='JSON');`,
-      { on: 2 },
+      { on: 2, settings: SKIPPING },
     );
     await cluster.until(async () => expect((await findings()).at(-1)).toMatchObject({ kind: 'query-keyless', count: 3 }));
     await client.admin.deleteTopic('events');

@@ -1,8 +1,8 @@
 /** Keys that a topic's bytes cannot tell: null, and one time in two spellings. */
 import { expect, it } from 'vitest';
-import { EARLIEST, LATEST, rowsOf, sleep, withWorkers } from './workers.ts';
+import { callOf, EARLIEST, LATEST, rowsOf, sleep, withWorkers } from './workers.ts';
 
-it('every kind of query on a topic has the group of null, and a table says if its topic cannot hold it', () =>
+it('every kind of query on a topic has the group of null, and a table stops if its topic cannot hold it', () =>
   withWorkers(1, async (workers, cluster) => {
     const client = await cluster.client();
     await client.admin.createTopic({ name: 'orders', partitions: 3 });
@@ -13,16 +13,15 @@ it('every kind of query on a topic has the group of null, and a table says if it
     await workers.run(`CREATE TABLE totals AS ${select};`);
     await workers.run('CREATE TABLE lengths AS SELECT LENGTH(ROWKEY) AS k, COUNT(*) AS n FROM orders GROUP BY 1;');
     await workers.run('CREATE TABLE copy AS SELECT * FROM totals;');
+    await workers.run("CREATE TABLE raw AS SELECT TO_BYTES(ROWKEY, 'utf8') AS k, COUNT(*) AS n FROM orders GROUP BY 1;");
     await sleep(15_000);
     const readers = ['copy;', 'copy WHERE ROWOFFSET >= 0;', 'totals WHERE ROWOFFSET >= 0;'].map((rest) => `SELECT * FROM ${rest}`);
     for (const query of [`${select};`, `${select} EMIT CHANGES LIMIT 3;`, 'SELECT * FROM totals;', ...readers])
       expect(await totals(query), query).toEqual({ ada: 1.5, null: 3 });
     expect((await workers.open('SELECT * FROM totals;')).warnings?.()).toEqual([]);
-    expect((await workers.open('SELECT * FROM lengths;')).warnings?.()).toMatchObject([
-      { kind: 'incomplete', message: expect.stringContaining('lacks the group whose key is null') },
-    ]);
-    const [logged] = await workers.rows('SELECT message->serializationError FROM ksql_processing_log;');
-    expect(logged).toMatchObject([{ TARGET: 'key', TOPIC: 'LENGTHS', ERRORMESSAGE: expect.stringContaining('COALESCE') }]);
+    for (const rest of ['', 'WHERE ROWOFFSET >= 0']) expect(await totals(`SELECT * FROM lengths ${rest};`)).toEqual({ 3: 1, null: 2 });
+    const { errors } = (await workers.get().statuses(callOf())).at(-1)!;
+    expect(errors).toMatchObject([{ message: expect.stringMatching(/lacks the group whose K is null.*COALESCE/) }]);
   }));
 
 it('two spellings of a time are one key in groups, lookups and joins', () =>

@@ -4,7 +4,7 @@ import { QueryCollector } from '../../../src/admin/flows/queries.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { collectorOn } from '../../streams/collector.ts';
 import { textOf } from '../pull/world.ts';
-import { EARLIEST, LATEST, rowsOf, type Workers, withWorkers } from './workers.ts';
+import { EARLIEST, LATEST, rowsOf, SKIPPING, type Workers, withWorkers } from './workers.ts';
 
 async function ordersIn(workers: Workers, cluster: TestCluster) {
   const client = await cluster.client();
@@ -17,22 +17,22 @@ async function ordersIn(workers: Workers, cluster: TestCluster) {
   };
 }
 
-it('a query keeps records that differ from the sample, and warns of missing fields', () =>
+it('a query that skips failures keeps records that differ from the sample, and warns of missing fields', () =>
   withWorkers(1, async (workers, cluster) => {
     const { findings, send, gives } = await ordersIn(workers, cluster);
     await send('{"id": 1, "amount": 30}');
     const totals = 'TABLE totals AS SELECT id, COUNT(*) AS n, SUM(amount) AS total, SUM(extra.tip) AS tips FROM orders GROUP BY id;';
-    expect(await workers.run(`CREATE ${totals}`)).toMatchObject({ warnings: [{ kind: 'unknown-field' }] });
+    expect(await workers.run(`CREATE ${totals}`, { settings: SKIPPING })).toMatchObject({ warnings: [{ kind: 'unknown-field' }] });
     const unknown = { kind: 'query-unknown-field', detail: 'No record has had the field extra.tip of orders.' };
     await cluster.until(async () => expect(await findings()).toMatchObject([unknown]));
-    await workers.run('CREATE STREAM copy AS SELECT * FROM orders;');
+    await workers.run('CREATE STREAM copy AS SELECT * FROM orders;', { settings: SKIPPING });
     await send('{"amount": 12.5, "id": 1, "extra": {"tip": 2}}');
     await send('{"id": 1.5, "amount": "much"}');
     await gives('SELECT * FROM totals ORDER BY id', '1 2 42.5 2, 1.5 1 null null');
     const misfit = { kind: 'query-skipped', count: 1, place: { topic: 'orders', partition: 1, offset: 2 } };
     await cluster.until(async () => expect(await findings()).toMatchObject([misfit, misfit, { kind: 'query-omitted-field' }]));
 
-    await workers.run(`CREATE OR REPLACE ${totals} CREATE OR REPLACE STREAM copy AS SELECT * FROM orders;`);
+    await workers.run(`CREATE OR REPLACE ${totals} CREATE OR REPLACE STREAM copy AS SELECT * FROM orders;`, { settings: SKIPPING });
     await send('{"id": 1, "amount": 0.1, "extra": {"tip": 3}}');
     await gives('SELECT total, tips FROM totals WHERE id = 1', '42.6 5');
     await gives('SELECT COUNT(*), SUM(extra.tip) FROM copy', '4 3');
@@ -73,7 +73,7 @@ it("gives a pipeline's later steps the history, reads a time without a zone as l
     const { findings, send, gives } = await ordersIn(workers, cluster);
     await send('{"made": "2026-02-11 23:30:00", "paid": "2026-02-11T23:30:00Z", "score": 5, "zip": 1234}');
     await send('{"score": "10"}');
-    await workers.run('CREATE STREAM copy AS SELECT * FROM orders;');
+    await workers.run('CREATE STREAM copy AS SELECT * FROM orders;', { settings: SKIPPING });
     await gives('SELECT COUNT(*) FROM copy', '2');
     await workers.run('CREATE TABLE total AS SELECT COUNT(*) AS n FROM copy;');
     await gives('SELECT n FROM total', '2');

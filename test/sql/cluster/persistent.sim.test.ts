@@ -132,7 +132,7 @@ it('deletes what a query leaves, also if its worker dies, but nothing of a query
 it('shows a failure on every worker, tries again less and less often, and recovers', () =>
   withWorkers(2, async (workers, cluster) => {
     const { admin } = await cluster.client();
-    await workers.run(`${SOURCE} CREATE STREAM out AS SELECT k, 10 / v AS v FROM s;`);
+    await workers.run(`${SOURCE} CREATE STREAM out WITH (ON_ERROR='SKIP') AS SELECT k, 10 / v AS v FROM s;`);
     await workers.spread();
     await workers.run(insert(0));
     await cluster.until(async () => expect(await workers.get(2).statuses(callOf())).toMatchObject([{ records: 6, failed: 6 }]));

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { PROCESSING_LOG_TOPIC } from '../../../src/contracts/sql-state.ts';
 import { MAX_QUERY_ENTRIES } from '../../../src/sql/cluster/processing-log.ts';
 import { upTo } from '../../seeds.ts';
-import { callOf, EARLIEST, KSQLDB, rowsOf, sleep, withWorkers } from './workers.ts';
+import { callOf, KSQLDB, rowsOf, SKIPPING, sleep, withWorkers } from './workers.ts';
 
 const SOURCE = "CREATE STREAM s (k INT KEY, v INT) WITH (KAFKA_TOPIC='s', FORMAT='JSON', PARTITIONS=1);";
 
@@ -47,8 +47,8 @@ it("lists a table's records without a key, for a pull query, a persistent query 
     await client.admin.createTopic({ name: 't' });
     await workers.run("CREATE TABLE t (k INT PRIMARY KEY, v INT) WITH (KAFKA_TOPIC='t', FORMAT='JSON');");
     await client.producer().sendBatch('t', [{ value: '{"v":1}' }, { key: '2', value: '{"v":2}' }]);
-    await workers.run('CREATE TABLE c AS SELECT * FROM t; CREATE MATERIALIZED VIEW v AS SELECT * FROM t;', { settings: EARLIEST });
-    expect(await workers.rows('SELECT * FROM t;')).toEqual([[2, 2]]);
+    await workers.run('CREATE TABLE c AS SELECT * FROM t; CREATE MATERIALIZED VIEW v AS SELECT * FROM t;', { settings: SKIPPING });
+    expect(await workers.rows('SELECT * FROM t;', { settings: SKIPPING })).toEqual([[2, 2]]);
     await sleep(10_000);
     const entries = await workers.rows('SELECT message->deserializationError FROM ksql_processing_log;');
     const entry = { TARGET: 'key', ERRORMESSAGE: 'A record without a key cannot be a row of a table.' };
@@ -58,10 +58,10 @@ it("lists a table's records without a key, for a pull query, a persistent query 
 it('stays small in a flood, and does not feed itself', () =>
   withWorkers(1, async (workers, cluster) => {
     await workers.run(`${SOURCE} CREATE STREAM copy AS SELECT * FROM ksql_processing_log;
-      CREATE STREAM failing AS SELECT CAST(logger AS INT) AS n FROM copy;`);
+      CREATE STREAM failing WITH (ON_ERROR='SKIP') AS SELECT CAST(logger AS INT) AS n FROM copy;`);
     const client = await cluster.client();
     await client.producer().sendBatch('s', [...upTo(500).map(() => ({ value: 'torn' })), { value: '{}' }]);
-    for (const query of ['SELECT * FROM s;', 'SELECT * FROM s EMIT CHANGES LIMIT 1;']) await workers.rows(query, { settings: EARLIEST });
+    for (const query of ['SELECT * FROM s;', 'SELECT * FROM s EMIT CHANGES LIMIT 1;']) await workers.rows(query, { settings: SKIPPING });
     await sleep(20_000);
     const entries = await workers.rows(
       'SELECT message->type, message->deserializationError->recordB64, message->recordProcessingError->errorMessage FROM ksql_processing_log;',
@@ -82,7 +82,7 @@ it('can be turned off, and leaves its name to a declaration', () =>
       await expect(workers.rows('SELECT * FROM ksql_processing_log;')).rejects.toThrow(/There is no stream/);
       await workers.run(SOURCE.replace('s (', 'ksql_processing_log ('));
       await (await cluster.client()).producer().sendBatch('s', [{ value: 'torn' }, { value: '{"v":1}' }]);
-      expect(await workers.rows('SELECT v FROM ksql_processing_log;')).toEqual([[1]]);
+      expect(await workers.rows('SELECT v FROM ksql_processing_log;', { settings: SKIPPING })).toEqual([[1]]);
       await sleep(3_000);
       expect(await workers.get().topics(callOf())).toMatchObject([{ name: 's' }]);
     },

@@ -47,14 +47,6 @@ it("computes PostgreSQL's functions, and aggregates with clauses", () =>
     expect(await rowsOf(await workers.open(sql, { settings: EARLIEST }))).toEqual([['A', 2, '144', 2]]);
   }));
 
-it('counts the rows that fail, and says why the first did', () =>
-  withWorkers(1, async (workers) => {
-    await workers.run(`${SOURCES} INSERT INTO s VALUES ('a', 0), ('a', 0), ('a', 2);`);
-    const query = await workers.open('SELECT 4 / v AS q FROM s EMIT CHANGES LIMIT 3;', { settings: EARLIEST });
-    expect(await rowsOf(query)).toEqual([[null], [null], [2]]);
-    expect(query.failures()).toEqual({ count: 2, first: expect.stringContaining('zero') });
-  }));
-
 it('merges partitions by their time column, reads only what is committed, and follows new partitions', () =>
   withWorkers(1, async (workers, cluster) => {
     const client = await cluster.client();

@@ -308,10 +308,25 @@ it("keeps the groups of an owner's token when another worker takes the query ove
     await cluster.until(async () => expect(await workers.rows('SELECT v FROM own;', { ...carol, on: 2 })).toEqual([[1]]));
   }));
 
+it('lets only a user who may read the records of a query choose the topic of its dead letters', () =>
+  withOwners(async (workers, root) => {
+    await root.admin.acls.create(rulesOf('bob write topic:a-twin'));
+    const { queryId } = (await workers.run("CREATE STREAM twin WITH (KAFKA_TOPIC='a-twin') AS SELECT * FROM a;", alice)) as {
+      queryId: string;
+    };
+    await expect(workers.run(`RESUME ${queryId} WITH (DEAD_LETTER_TOPIC='b-dead');`, bob)).rejects.toMatchObject(DENIED);
+    await expect(workers.run(`RESUME ${queryId} WITH (DEAD_LETTER_TOPIC='b-dead');`, alice)).rejects.toMatchObject(DENIED);
+    await workers.run(`RESUME ${queryId} WITH (ON_ERROR='SKIP');`, bob);
+    await workers.run(`RESUME ${queryId} WITH (DEAD_LETTER_TOPIC='a-dead');`, alice);
+  }));
+
 it('keeps records and literals out of the processing log', () =>
   withOwners(async (workers, root) => {
     const select = "SELECT k, CAST(k + 'literal-secret' AS INT) AS n FROM a";
-    await workers.run(`CREATE STREAM casts WITH (KAFKA_TOPIC='a-casts') AS ${select}; INSERT INTO a VALUES ('key-secret', 1);`, alice);
+    await workers.run(
+      `CREATE STREAM casts WITH (KAFKA_TOPIC='a-casts', ON_ERROR='SKIP') AS ${select}; INSERT INTO a VALUES ('key-secret', 1);`,
+      alice,
+    );
     await root.producer().send('a-in', { key: 'key-secret', value: 'value-secret' });
     await expect(workers.rows('SELECT * FROM ksql_processing_log;', bob)).rejects.toMatchObject(DENIED);
     await root.admin.acls.create(rulesOf(`bob read topic:${PROCESSING_LOG_TOPIC}`));

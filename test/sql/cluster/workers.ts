@@ -31,6 +31,7 @@ type Options = Pick<EngineOptions, 'limits' | 'processingLog'> & Pick<ClientOpti
 export const SESSION_MS = 2_000;
 export const EARLIEST = { 'auto.offset.reset': 'earliest' };
 export const LATEST = { 'auto.offset.reset': 'latest' };
+export const SKIPPING = { 'flotilla.sql.on.error': 'skip' };
 export const KSQLDB = { 'flotilla.sql.dialect': 'ksqldb' };
 const FEW_PARTITIONS = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.partitions': 1 };
 export const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));

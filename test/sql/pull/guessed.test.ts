@@ -81,7 +81,7 @@ test('columns are named as they are typed, and a value of the wrong type is repo
   const { columns, firstFailure } = await (await worldOf(TOPICS)).query('SELECT orderId, "price", customer.age, e FROM t');
   expect(columns.map(({ name }) => name)).toEqual(['ORDERID', 'price', 'AGE', 'E']);
   expect(firstFailure).toBe(
-    'The record at offset 0 of partition 0 of t gives a null. The field customer.age has a string that is no NUMERIC.',
+    'The record at offset 0 of partition 0 of t does not fit its columns. The field customer.age has a string that is no NUMERIC.',
   );
 });
 

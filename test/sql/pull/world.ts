@@ -81,6 +81,11 @@ export class World implements PullDataSource {
     scan: (topic) => Readable.from(this.#logOf(topic)),
   };
 
+  /** Its queries count the rows that fail, so that one query can show the results of many. After {@link STOPPING}, they stop. */
+  constructor() {
+    this.#session.settings = { 'flotilla.sql.on.error': 'skip' };
+  }
+
   static async of(script: string): Promise<World> {
     const world = new World();
     await world.run(script);
@@ -199,6 +204,7 @@ export class World implements PullDataSource {
   }
 }
 
+export const STOPPING = "UNSET 'flotilla.sql.on.error';";
 export const KSQLDB = "SET 'flotilla.sql.dialect' = 'ksqldb';";
 
 /** A shop: six orders, one of them without a user, and three users. */

@@ -95,11 +95,11 @@ it('an administrator gives a query a new owner through a broker', async () => {
   expect(JSON.parse((await put('alice')).text)).toEqual({ id: 'CTAS_TOTALS_0', owner: 'User:worker' });
 });
 
-it('a warning that arises after the header comes as a trailer, also through a broker', async () => {
+it('warnings come as a trailer too, also through a broker', async () => {
   const session = connect(broker, { ca });
   const stream = session.request({ ':method': 'POST', ':path': '/query-stream', ...basic('alice', 'alice-password') });
-  stream.end(JSON.stringify({ sql: "SET 'auto.offset.reset'='earliest'; SELECT n / 0 FROM orders EMIT CHANGES LIMIT 1;" })).resume();
+  stream.end(JSON.stringify({ sql: "SELECT '1'::json FROM orders EMIT CHANGES LIMIT 1;" })).resume();
   const [trailers] = await once(stream, 'trailers');
   session.close();
-  expect(JSON.parse(trailers['flotilla-warnings'])).toMatchObject([{ kind: 'skipped-rows' }]);
+  expect(JSON.parse(trailers['flotilla-warnings'])).toMatchObject([{ kind: 'ambiguous' }]);
 });

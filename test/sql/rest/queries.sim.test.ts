@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { DELIMITED_TYPE, KSQL_TYPE, PROTOBUF_TYPE } from '../../../src/contracts/sql-http.ts';
 import { MAX_WAITING_ROWS } from '../../../src/sql/rest/inserts.ts';
-import { EARLIEST, ORDERS, sleep, textOf, withSite } from './site.ts';
+import { EARLIEST, ORDERS, SKIPPING, sleep, textOf, withSite } from './site.ts';
 
 const ROWS = "INSERT INTO orders VALUES ('a', 9007199254740993, 12345678901234567890.10), ('b', NULL, NULL);";
 const FIRST = '["a",9007199254740993,12345678901234567890.10]';
@@ -60,9 +60,10 @@ it('shows tombstones, keys and failed rows to those who ask', () =>
   withSite(async (site, cluster) => {
     await site.ksql(USERS);
     const sql = 'SELECT id, 10 / n AS x FROM users EMIT CHANGES;';
-    const plain = await site.follow('POST /query-stream', { sql });
-    const ours = await site.follow('POST /query-stream', { sql, properties: OURS });
-    const old = await site.follow('POST /query', { sql });
+    const properties = { ...OURS, ...SKIPPING };
+    const plain = await site.follow('POST /query-stream', { sql, properties: SKIPPING });
+    const ours = await site.follow('POST /query-stream', { sql, properties });
+    const old = await site.follow('POST /query', { sql, properties: SKIPPING });
     await site.ksql("INSERT INTO users VALUES ('a', 0);");
     await cluster.until(() => ours.text.includes('"failedRows":1'));
     expect((await site.call('POST /query', { sql: 'SELECT * FROM users;' })).text).toContain('"schema":"`ID` STRING KEY, `N` INTEGER"');
@@ -83,7 +84,7 @@ it('shows tombstones, keys and failed rows to those who ask', () =>
     expect(lines.filter((line) => !('failedRows' in line))).toEqual([['a', null], { tombstone: ['a', null] }]);
     expect(lines.length).toBeGreaterThan(10);
     expect([old.text.includes('\n\n\n'), JSON.parse(old.text).at(-1)]).toEqual([true, { finalMessage: 'Query Completed' }]);
-    const pull = await site.call('POST /query-stream', { sql: 'SELECT 1 / 0;', properties: OURS }, { accept: 'application/json' });
+    const pull = await site.call('POST /query-stream', { sql: 'SELECT 1 / 0;', properties }, { accept: 'application/json' });
     expect(pull.json()).toMatchObject([{ isPush: false }, [null], { failedRows: 1, firstFailure: expect.stringContaining('zero') }]);
   }));
 

@@ -9,6 +9,7 @@ import { TestConnect } from '../../../src/testing/connect/index.ts';
 import { simulate, type TestCluster } from '../../../src/testing/index.ts';
 import { MockSystem } from '../../connect/mock-system.ts';
 
+export const SKIPPING = { 'flotilla.sql.on.error': 'skip' };
 export const EARLIEST = { 'auto.offset.reset': 'earliest' };
 export const ORDERS = `CREATE STREAM orders (id STRING KEY, n BIGINT, price DECIMAL(22, 2))
   WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON', PARTITIONS=1);`;

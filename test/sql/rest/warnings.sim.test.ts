@@ -1,14 +1,14 @@
 /** The warnings of an answer, in each of its forms. */
 import { expect, it } from 'vitest';
 import { DETAILS_PROPERTY, PROTOBUF_TYPE } from '../../../src/contracts/sql-http.ts';
-import { EARLIEST, ORDERS, sleep, withSite } from './site.ts';
+import { EARLIEST, ORDERS, SKIPPING, sleep, withSite } from './site.ts';
 
 const CHAIN = `${ORDERS} CREATE STREAM copy AS SELECT * FROM orders; CREATE TABLE sums AS SELECT id, SUM(n) AS n FROM copy GROUP BY id;
   INSERT INTO orders VALUES ('a', 1, 1);`;
 const linesOf = (text: string) => JSON.parse(`[${text.trim().replaceAll('\n', ',')}]`);
 const socketOf = (ksql: string) => `GET /ws/query?request=${encodeURIComponent(JSON.stringify({ ksql, streamsProperties: EARLIEST }))}`;
 
-it('says that a table has stopped or lacks rows, and that a query has failed on rows', () =>
+it('says that a table has stopped or lacks rows', () =>
   withSite(async (site, cluster) => {
     const expectWarnings = async (sql: string, ...texts: string[]) => {
       const forms = [
@@ -24,7 +24,7 @@ it('says that a table has stopped or lacks rows, and that a query has failed on 
       }
     };
     const pull = "SELECT n FROM sums WHERE id = 'a';";
-    await site.ksql(CHAIN);
+    await site.ksql(CHAIN, { streamsProperties: SKIPPING });
     await cluster.until(() => expectWarnings(pull));
     const pushed = await site.follow('POST /query-stream', {
       sql: 'SELECT * FROM sums EMIT CHANGES;',
@@ -39,17 +39,12 @@ it('says that a table has stopped or lacks rows, and that a query has failed on 
 
     await site.parts.client.producer().send('COPY', { key: 'a', value: '{' });
     await cluster.until(() => expectWarnings(pull, 'its query CTAS_SUMS_1 has skipped or lost 1 record.'));
-    await expectWarnings('SELECT SUM(n) FROM copy;', 'failed on 1 row');
     const described = { id: 'CTAS_SUMS_1', tasks: [{ failed: 0 }, { failed: 1 }] };
     const counts = [{ queryDescriptions: [{ id: 'CSAS_COPY_0' }, described, { queryType: 'PUSH' }] }, { queryDescription: described }];
     await cluster.until(async () => expect(await site.ksql('SHOW QUERIES EXTENDED; EXPLAIN CTAS_SUMS_1;')).toMatchObject(counts));
-    const failing = 'SELECT n / 0 FROM orders EMIT CHANGES LIMIT 1;';
-    const row = { row: { columns: [null] }, warnings: [{ kind: 'skipped-rows' }] };
-    expect((await site.call('POST /query', { sql: failing, properties: EARLIEST })).json()[1]).toMatchObject(row);
-    expect(linesOf((await site.call(socketOf(failing))).text)).toMatchObject([[{}], row]);
 
     await site.parts.client.producer().send('orders', { key: 'a', value: '{' });
-    await cluster.until(() => expectWarnings('SELECT SUM(n) FROM copy;', 'its query CSAS_COPY_0 has skipped', 'failed on 1 row'));
+    await cluster.until(() => expectWarnings('SELECT SUM(n) FROM copy WHERE ROWOFFSET = 0;', 'its query CSAS_COPY_0 has skipped'));
 
     await site.parts.client.admin.deleteTopic('orders');
     await sleep(20_000);

@@ -9,7 +9,7 @@ import { durationTypeOf } from '../../collations/duration-checks.ts';
 import { numericText } from '../../expressions/numerics.ts';
 import { heldTime, type Numeric, type SqlType, type StructType } from '../../types.ts';
 import { fieldFinder, type StoredType } from '../codec.ts';
-import { jsonReaderOf, parseDocument } from '../json-text.ts';
+import { jsonReaderOf, parseDocument, readStyleOf } from '../json-text.ts';
 import type { Layout, Reader } from '../layout.ts';
 import { spreader, typeOf } from '../rows.ts';
 import { lenientText } from '../scalars.ts';
@@ -31,7 +31,7 @@ const READS_DECIMALS: readonly SqlType['kind'][] = ['INTEGER', 'BIGINT', 'DOUBLE
  */
 export function withDeclaredPayloads(read: Reader['read'], layout: Layout): Reader['read'] {
   const type = typeOf(layout);
-  const readTree = jsonReaderOf(type);
+  const readTree = jsonReaderOf(type, readStyleOf(layout));
   const spread = spreader(layout);
   return withPayloads(read, layout, (stored) => {
     if (!meansPayload(type, layout.part, stored)) return undefined;

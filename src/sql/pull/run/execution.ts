@@ -1,7 +1,7 @@
 /** The state that the steps of one run share, and the loop that runs their work in time slices. */
 
 import { throwIfAborted } from '../../../base/abort.ts';
-import { FlotillaError, messageOf } from '../../../base/errors.ts';
+import { FlotillaError, messageOf, sentenceOf } from '../../../base/errors.ts';
 import type { Checked, Runtime } from '../../expressions/checked.ts';
 import { compileCondition } from '../../expressions/compile.ts';
 import { takeResultBytes } from '../../expressions/row-budget.ts';
@@ -9,6 +9,7 @@ import type { Registry } from '../../formats/layout.ts';
 import type { Functions, Host } from '../../functions/definition.ts';
 import { FieldNotes } from '../../guess/notes.ts';
 import type { StatementContext } from '../../statements/context.ts';
+import { SKIP_ADVICE, skipsFailures, withRowValues } from '../../topology/error-policy.ts';
 import type { DialectName, Row } from '../../types.ts';
 import type { MemoryBudget, PullDataSource } from '../data.ts';
 import { allOf } from '../plan/filters.ts';
@@ -53,7 +54,7 @@ export function quietRuntimeOf({ functions, settings, host }: StatementContext):
 }
 
 /**
- * The shared state of one run of a pull query. It counts failed rows, tracks memory against the query's limit, and yields to the event loop
+ * The shared state of one run of a pull query. It stops at a failed row or counts it, tracks memory against the query's limit, and yields to the event loop
  * every TURN_MS. Memory is reserved for the peak: bytes that a step releases are reused by later steps, and not returned to the worker.
  * After `stop` or an abort, the run returns no further batch.
  */
@@ -64,9 +65,15 @@ export class Execution {
   readonly notes = new FieldNotes();
   failedRows = 0;
   firstFailure: string | undefined;
-  /** The runtime for expressions, which counts the rows that fail. `quietRuntime` is the same without the counting. */
+  /** The runtime for expressions, which handles the rows that fail. `quietRuntime` ignores them. */
   runtime: Runtime;
   quietRuntime: Runtime;
+  readonly dialect: DialectName;
+  /** For each topic that is being read, a function that names the record of a row, if the row is one of that topic's. */
+  readonly recordFinders: ((row: Row) => string | undefined)[] = [];
+  readonly #skipsFailures: boolean;
+  /** The error of a row that has just failed. The query stops with it after the rows before that one. */
+  #failure: FlotillaError | undefined;
   readonly #memory: MemoryBudget;
   #heldBytes = 0;
   #takenBytes = 0;
@@ -82,8 +89,10 @@ export class Execution {
     this.data = data;
     this.registry = context.topics.registry;
     this.signal = signal;
+    this.dialect = dialect;
+    this.#skipsFailures = skipsFailures(dialect, context.settings);
     this.quietRuntime = { ...quietRuntimeOf(context), onTruncatedTime: this.notes.truncationListenerIn(dialect) };
-    this.runtime = { ...this.quietRuntime, report: (error) => this.#report(error), compact: withOwnTexts };
+    this.runtime = { ...this.quietRuntime, report: (error, row) => this.#report(error, row), compact: withOwnTexts };
     this.#memory = memory;
     this.#turnEndMs = data.nowMs() + TURN_MS;
   }
@@ -127,7 +136,8 @@ export class Execution {
 
   throwIfStopped(): void {
     throwIfAborted(this.signal);
-    if (this.#stop !== undefined) throw this.#stop;
+    const error = this.#stop ?? this.#failure;
+    if (error !== undefined) throw error;
   }
 
   /** Counts extra work, so that the query checks sooner whether it should yield to the event loop. See `CLOCK_COST`. */
@@ -144,12 +154,16 @@ export class Execution {
       const rows: Row[] = [];
       const end = this.#fill(rows, work, cost);
       isDone = end === 'done';
+      // The rows before a failed one are passed on, because they may be all that a LIMIT needs.
+      const failure = this.#failure;
+      this.#failure = undefined;
       this.throwIfStopped();
       // Each step of a plan keeps its last batch, so large rows count against the query's memory while they are passed on.
       const heldBytes = this.#filledBytes > MAX_BATCH_BYTES ? this.#filledBytes : 0;
       if (heldBytes > 0) this.hold(heldBytes, 'Compute smaller values.');
       if (rows.length > 0) yield rows;
       if (heldBytes > 0) this.hold(-heldBytes, '');
+      if (failure !== undefined) throw failure;
       if (end === 'due') await this.#pause();
     }
   }
@@ -160,7 +174,7 @@ export class Execution {
     while (rows.length < MAX_BATCH_ROWS && this.#filledBytes <= MAX_BATCH_BYTES) {
       this.#hasFailed = false;
       const { done, value } = work.next();
-      if (done) return 'done';
+      if (done || this.#failure !== undefined) return 'done';
       const bytes = takeResultBytes();
       if (value !== undefined) {
         rows.push(value);
@@ -180,10 +194,21 @@ export class Execution {
     this.#turnEndMs = this.data.nowMs() + TURN_MS;
   }
 
-  #report(error: unknown): void {
+  /** Counts a row that is left out although other failures stop the query. */
+  countSkipped(error: unknown): void {
     if (!this.#hasFailed) this.failedRows++;
     this.#hasFailed = true;
     this.firstFailure ??= messageOf(error);
+  }
+
+  #report(error: unknown, row: Row | undefined): void {
+    if (this.#skipsFailures) this.countSkipped(error);
+    else this.#failure ??= new FlotillaError('QUERY_FAILED', `${this.#describe(error, row)} ${SKIP_ADVICE}`, { cause: error });
+  }
+
+  #describe(error: unknown, row: Row | undefined): string {
+    const [record] = row === undefined ? [] : this.recordFinders.flatMap((find) => find(row) ?? []);
+    return record === undefined ? sentenceOf(withRowValues(error, row)) : `${record} has failed: ${sentenceOf(error)}`;
   }
 }
 

@@ -6,7 +6,9 @@ import type { SourceRecord } from '../../../streams/topology/node.ts';
 import { RowError } from '../../errors.ts';
 import { THROW_ON_BAD_TIME } from '../../statements/settings.ts';
 import { queryFailed } from '../../topology/context.ts';
+import { isDroppedTime } from '../../topology/error-policy.ts';
 import { type DecodedRecord, RowDecoder, TimestampError } from '../../topology/records.ts';
+import type { Row } from '../../types.ts';
 import type { PartitionRecords } from '../data.ts';
 import type { ScanStep } from '../plan/steps.ts';
 import { BYTES_PER_COST, type Execution } from './execution.ts';
@@ -21,12 +23,13 @@ const SHORT_RECORD_BYTES = 256;
 export class RecordReader {
   readonly #decoder: RowDecoder;
   readonly #run: Execution;
+  #batch: PartitionRecords | undefined;
 
-  static async open({ source, needed }: ScanStep, run: Execution): Promise<RecordReader> {
-    return new RecordReader(
-      await RowDecoder.open(source, needed, run.registry, run.signal, { listener: run.notes.listenerOf(source) }),
-      run,
-    );
+  static async open({ source, needed, width }: ScanStep, run: Execution): Promise<RecordReader> {
+    const options = { dialect: run.dialect, listener: run.notes.listenerOf(source) };
+    const reader = new RecordReader(await RowDecoder.open(source, needed, run.registry, run.signal, options), run);
+    run.recordFinders.push((row) => (row.length === width ? reader.#findRecordOf(row) : undefined));
+    return reader;
   }
 
   private constructor(decoder: RowDecoder, run: Execution) {
@@ -37,9 +40,14 @@ export class RecordReader {
   /** Gives each batch once its schemas are loaded. */
   async *read(extent: Extent): AsyncIterable<PartitionRecords> {
     const { data, signal } = this.#run;
-    for await (const batch of data.records(this.#decoder.source.topic, extent, signal)) {
-      await this.#decoder.load?.(batch.records, signal);
-      yield batch;
+    try {
+      for await (const batch of data.records(this.#decoder.source.topic, extent, signal)) {
+        await this.#decoder.load?.(batch.records, signal);
+        this.#batch = batch;
+        yield batch;
+      }
+    } finally {
+      this.#batch = undefined;
     }
   }
 
@@ -63,10 +71,20 @@ export class RecordReader {
     }
   }
 
-  /** Counts a record as a failed row, and adds it to the processing log. */
+  /** Reports a record as a failed row, and adds it to the processing log. */
   reportUnreadable(record: SourceRecord, partition: number, error: Error): void {
     this.#run.data.unreadable?.(this.#decoder.source.topic, partition, record, error);
-    this.#run.runtime.report(new RowError(`${this.#describe(record, partition)} cannot be read: ${error.message}`));
+    const failure = new RowError(`${this.#describe(record, partition)} cannot be read: ${error.message}`);
+    if (isDroppedTime(error, this.#run.runtime.settings)) this.#run.countSkipped(failure);
+    else this.#run.runtime.report(failure);
+  }
+
+  /** Names the record of the current batch whose ROWPARTITION and ROWOFFSET the row has. */
+  #findRecordOf([, partition, offset]: Row): string | undefined {
+    const batch = this.#batch;
+    if (batch === undefined || batch.partition !== partition) return undefined;
+    const record = batch.records.find((each) => each.offset === offset);
+    return record && this.#describe(record, batch.partition);
   }
 
   #describe({ offset }: SourceRecord, partition: number): string {

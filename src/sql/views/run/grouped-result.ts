@@ -54,6 +54,7 @@ export class GroupedResult implements ViewOperator<readonly KeyedChange[]> {
       get: (id) => result.groupOf(id),
       set: (id, group) => result.setGroup(id, group),
       replaceRow(id, groupRow) {
+        context.beginGroup(id);
         let row: Row | undefined = groupRow;
         for (const rowsOf of steps) if (row !== undefined) [row] = rowsOf(row);
         result.replaceRow(id, row);

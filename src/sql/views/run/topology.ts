@@ -14,6 +14,7 @@ import { writerOf } from '../../catalog/view-records.ts';
 import type { Runtime } from '../../expressions/checked.ts';
 import { openWriter } from '../../formats/index.ts';
 import type { Plan } from '../../plan/steps.ts';
+import { policiesOf } from '../../topology/error-policy.ts';
 import { compileRow } from '../../topology/evaluation.ts';
 import type { BuildOptions } from '../../topology/options.ts';
 import type { Row } from '../../types.ts';
@@ -42,11 +43,18 @@ const MAX_CHANGELOG_BYTES = 32 << 20;
 
 /** Builds the topology of a plan that has a view. @throws as `buildTopology` */
 export async function buildViewTopology(plan: Plan, options: BuildOptions): Promise<Definition> {
-  const { application, functions, host, notes, onFailure } = options;
+  const { application, functions, host, notes } = options;
+  const policies = policiesOf(plan, options);
   const view = must(plan.view, 'the plan is that of a view');
   const graph = new Graph(application);
   const runtime = { functions, host, settings: plan.settings, onTruncatedTime: notes?.truncationListenerIn(plan.dialect) };
-  const viewGraph: ViewGraph = { graph, runtime, partitions: view.partitions };
+  const viewGraph: ViewGraph = {
+    graph,
+    runtime,
+    partitions: view.partitions,
+    onError: policies.onError,
+    provisional: { current: undefined },
+  };
   const nodes = new Map<ViewStep, Node>();
   const grouping = view.isPartitionedByKey ? finalGroupingOf(view.root) : undefined;
   // The result's node runs the final grouping itself.
@@ -63,7 +71,7 @@ export async function buildViewTopology(plan: Plan, options: BuildOptions): Prom
   return {
     topology: { application, topicKeys, nodes: graph.nodes, globals, repartitions, maxChangelogBytes: MAX_CHANGELOG_BYTES },
     tables: new Map([[RESULT_STORE, { graph, node: result, keys: computedKeys, stored: { values: codec as Codec } }]]),
-    policies: { onError: 'skip', onLate: 'skip', onFailure },
+    policies,
     idleAfterMs: undefined,
     quietAfterMs: DEFAULT_QUIET_AFTER_MS,
     maxTimeAheadMs: undefined,
@@ -77,8 +85,12 @@ function addStep(view: ViewGraph, step: Exclude<ViewStep, { kind: 'scan' }>, par
     return addNode<Change>(view, { kind, parents }, (context) => ({ process: (change) => context.forward(change) }));
   if ('input' in step) return addNode(view, { kind, parents }, (context) => createStatelessOperator(step, context));
   const inputs = exchangesOf(step).map((exchange, side) => addExchange(view, parents[side] as Node, exchangeSpecOf(step, exchange, side)));
-  const spec = { kind, name: step.name, parents: inputs, layout: `view ${kind}` };
+  const spec = { kind, name: step.name, parents: inputs, layout: `view ${kind}`, isProvisional: stepsOf(step).some(hasAggregates) };
   return addNode(view, spec, (context) => createStatefulOperator(step, context, view.partitions));
+}
+
+function hasAggregates(step: ViewStep): boolean {
+  return step.kind === 'aggregate' && step.aggregates.length > 0;
 }
 
 function codecOf({ input, kept }: Exchange): RowCodec {
@@ -130,7 +142,14 @@ function addResult(view: ViewGraph, parent: Node, grouping: FinalGrouping | unde
   const byKey: ExchangeSpec = { name: RESULT_STORE, codec: structuredValues as RowCodec, compileId: () => topic.keys.idOf };
   const exchange = grouping === undefined ? byKey : exchangeSpecOf(grouping.aggregate, grouping.aggregate.exchange, 0);
   const parents = [addExchange(view, parent, exchange), addStrayReader(view, topic.name, writer, topic.keys)];
-  const spec = { kind: 'result', name: RESULT_STORE, parents, layout: 'view result', sink: topic.name };
+  const spec = {
+    kind: 'result',
+    name: RESULT_STORE,
+    parents,
+    layout: 'view result',
+    sink: topic.name,
+    isProvisional: grouping !== undefined,
+  };
   return addNode(view, spec, (context) =>
     grouping === undefined ? new Result(context, topic) : new GroupedResult(context, grouping, topic, view.partitions),
   );
