@@ -46,8 +46,8 @@ export class Folder {
   readonly #context: Context<Config>;
   readonly #matches: (name: string) => boolean;
   /**
-   * When each file was first seen in its current version. Its modification time is not used, because that may be copied or from another
-   * machine's clock.
+   * Each file's age counts from when its current version was first seen. Its modification time is not used, because that may be
+   * copied or from another machine's clock.
    */
   #seen = new Map<string, SeenFile>();
   /** The newest files that were moved to `finished.path`, by their paths there, as they were when they were read. */
@@ -77,7 +77,7 @@ export class Folder {
       if ((await this.#pathOf(key)) === input) throw new ConnectorError('This must be another folder than input.path.', { key });
   }
 
-  /** Returns the files that have stayed unchanged for long enough and are not being written, in the order of their names. Links and folders are left out. */
+  /** Returns the files that are old enough and not being written, in the order of their names. Links and folders are left out. */
   async ready(): Promise<InputFile[]> {
     const { clock, config } = this.#context;
     const input = await this.#pathOf('input.path');

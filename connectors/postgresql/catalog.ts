@@ -1,11 +1,11 @@
 /** What the system catalogs say about the server, its tables and their types. */
 import { ConnectorError } from 'flotilla/connect';
 import type { TableName } from '../common/debezium/filters.ts';
+import { COLLATION, type Collation } from './collation.ts';
 import type { Config } from './config.ts';
 import type { Connection } from './connection.ts';
 import type { Filters } from './filters.ts';
 import type { Relation } from './pgoutput.ts';
-import { COLLATION, type Collation } from './types/native-texts.ts';
 
 export interface Server {
   /** The major version. */

@@ -1,6 +1,6 @@
 /** The collations of MySQL and MariaDB that SQL has. */
 import { rankedText } from '../expressions/code-points.ts';
-import type { TextRules } from './rules.ts';
+import type { TextRules } from './text-rules.ts';
 import { WeightTable } from './weight-table.ts';
 import { GENERAL } from './weights/general.ts';
 import { SWEDISH } from './weights/swedish.ts';
