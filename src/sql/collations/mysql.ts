@@ -7,6 +7,7 @@ import { SWEDISH } from './weights/swedish.ts';
 import { UCA_400 } from './weights/uca-400.ts';
 import { UCA_520 } from './weights/uca-520.ts';
 import { UCA_900 } from './weights/uca-900.ts';
+import { UCA_1400 } from './weights/uca-1400.ts';
 
 const UNICODE = '(?:utf8(?:mb[34])?|utf16|utf32|ucs2)';
 
@@ -14,6 +15,7 @@ const UNICODE = '(?:utf8(?:mb[34])?|utf16|utf32|ucs2)';
 const COLLATIONS: readonly (readonly [RegExp, () => TextRules])[] = [
   [/^utf8mb4_(?:0900|nopad)_bin$/, () => ({})],
   [/^utf8mb4_0900_ai_ci$/, () => weighted(UCA_900, false)],
+  [new RegExp(`^${UNICODE}_uca1400_ai_ci$`), () => weighted(UCA_1400, true)],
   [new RegExp(`^${UNICODE}_unicode_520_ci$`), () => weighted(UCA_520, true)],
   [new RegExp(`^${UNICODE}_unicode_ci$`), () => weighted(UCA_400, true)],
   [new RegExp(`^(?:${UNICODE}|ascii)_general_ci$`), () => weighted(GENERAL, true)],

@@ -16,7 +16,7 @@ describe.each(KINDS)('%s', (kind) => {
 
   it('orders and groups the texts of each collation as SQL does, in snapshots and in the binlog', async () => {
     const random = new SeededRandom(SEED);
-    const collations = kind === 'MySQL' ? [...SHARED, 'utf8mb4_0900_ai_ci', 'utf8mb4_0900_bin'] : SHARED;
+    const collations = kind === 'MySQL' ? [...SHARED, 'utf8mb4_0900_ai_ci', 'utf8mb4_0900_bin'] : [...SHARED, 'utf8mb4_uca1400_ai_ci'];
     const columns = collations.map((collation) => `${collation} varchar(9) COLLATE ${collation}`);
     const { start, sql, rows, records, database } = await setUp(server(), `CREATE TABLE t (id int PRIMARY KEY, ${columns})`);
     const textOf = (characters: string[]) => Array.from({ length: random.below(4) }, () => random.pick(characters)).join('');
