@@ -8,6 +8,7 @@
  *   APPLICATION/seenField/FIELD    SQL: a record has had a field that none had when the query was planned
  *   APPLICATION/omittedField/N     SQL: a record has had a field that the query's `*` lacks
  *   APPLICATION/hasTruncatedTime   SQL: the query has dropped a time's digits beyond milliseconds
+ *   APPLICATION/rebuild            SQL: the query was planned by rules that can give wrong results
  *   APPLICATION/commitIntervalMs   only if it is so long that the application would look stalled
  */
 
@@ -65,6 +66,14 @@ export function fieldListText(notes: readonly FieldNote[]): string {
   return `the ${texts.size === 1 ? 'field' : 'fields'} ${[...texts].join(', ')}`;
 }
 
+/** Why a SQL query should be rebuilt, and how. Only `script` may contain a literal of the query. */
+export interface RebuildAdvice {
+  readonly cause: string;
+  readonly steps: string;
+  /** All statements in one line, unless they do not fit into one. */
+  readonly script: string | undefined;
+}
+
 /** The value of one record in the incidents topic. */
 export interface IncidentEntry {
   readonly losses?: Losses | undefined;
@@ -76,7 +85,8 @@ export interface IncidentEntry {
   readonly seenField?: FieldNote | undefined;
   readonly omittedField?: FieldNote | undefined;
   readonly hasTruncatedTime?: true | undefined;
-  /** Written together with `omittedField` and `hasTruncatedTime`: the query's revision. */
+  readonly rebuild?: RebuildAdvice | undefined;
+  /** Written together with `omittedField`, `hasTruncatedTime` and `rebuild`: the query's revision. */
   readonly revision?: number | undefined;
 }
 
@@ -130,6 +140,7 @@ export function parseIncidentEntry(json: unknown): IncidentEntry | undefined {
     seenField: parseFieldNote(seenField),
     omittedField: parseFieldNote(omittedField),
     hasTruncatedTime: hasTruncatedTime === true || undefined,
+    rebuild: parseRebuildAdvice(Object(json).rebuild),
     revision: isCount(revision) ? revision : undefined,
   };
 }
@@ -142,6 +153,11 @@ const isText = (value: unknown): value is string => typeof value === 'string' &&
 function parseFieldNote(json: unknown): FieldNote | undefined {
   const { topic, path } = Object(json);
   return isText(topic) && isText(path) ? { topic, path } : undefined;
+}
+
+function parseRebuildAdvice(json: unknown): RebuildAdvice | undefined {
+  const { cause, steps, script } = Object(json);
+  return isText(cause) && isText(steps) ? { cause, steps, script: isText(script) ? script : undefined } : undefined;
 }
 
 export function parseLossReason(value: unknown): LossReason | undefined {

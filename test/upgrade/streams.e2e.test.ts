@@ -5,7 +5,7 @@ import * as sdk from '../../src/client/index.ts';
 import * as streams from '../../src/streams/index.ts';
 import { simulate, type TestCluster } from '../../src/testing/index.ts';
 import { TemporaryDirectory } from '../processes.ts';
-import { EARLIEST, sleep, withWorkers } from '../sql/cluster/workers.ts';
+import { EARLIEST, KSQLDB, sleep, withWorkers } from '../sql/cluster/workers.ts';
 import { collect } from '../streams/collect.ts';
 import { Instances } from '../streams/instances.ts';
 import { checkOut } from './base.ts';
@@ -135,4 +135,49 @@ test('a stored chain of queries goes on with its state, and then counts a backlo
     await Promise.all(KEYS.map((_, second) => sendAll(second)));
     await expectTotal(2, 420);
     expect(workers.log.filter(({ event }) => event === 'sql.query-failed')).toEqual([]);
+  }));
+
+test("stored queries keep ksqlDB's rules, until the statements that health gives have rebuilt them", () =>
+  withWorkers(0, async (workers, cluster) => {
+    const { SqlEngine } = await import(`${base}/src/sql/cluster/engine.ts`);
+    const { BUILT_IN } = await import(`${base}/src/sql/functions/index.ts`);
+    const { admin } = await cluster.client();
+    await workers.start(1, { Client: old.Client, SqlEngine, BUILT_IN });
+    const declare = (name: string) =>
+      `CREATE STREAM ${name} (k STRING, v INT) WITH (KAFKA_TOPIC='${name}', VALUE_FORMAT='JSON', PARTITIONS=1);`;
+    const payment = "INSERT INTO s VALUES ('a', 2000000000);";
+    await workers.run(`${declare('s')} ${declare('trimmed')} INSERT INTO s VALUES ('a', 1);
+      CREATE TABLE sums AS SELECT k, -- Each customer's.
+        SUM(v) AS total FROM s GROUP BY k;
+      CREATE STREAM halves AS SELECT k, CAST(v / 2.0 AS INT) AS half FROM s WHERE v < 9;
+      CREATE TABLE counts AS SELECT k, COUNT(*) AS n FROM trimmed GROUP BY k;
+      INSERT INTO trimmed VALUES ('a', 1); INSERT INTO s VALUES (NULL, 3); ${payment}`);
+    await cluster.records('SUMS', { count: 1 });
+    await cluster.records('COUNTS', { count: 1 });
+    await admin.deleteRecords([{ topic: 'trimmed', partition: 0, before: 1 }]);
+    await workers.stop(1);
+    await workers.start(1);
+    await workers.run(payment);
+    await workers.run('CREATE TABLE chosen AS SELECT k, SUM(v) AS total FROM s GROUP BY k;', { settings: KSQLDB });
+    const expectRows = (from: string, rows: unknown[]) =>
+      cluster.until(async () => expect(await workers.rows(`SELECT * FROM ${from} WHERE ROWOFFSET >= 0 ORDER BY 1;`)).toEqual(rows), '1m');
+    await expectRows('sums', [['a', -294967296]]);
+
+    await sleep(10_000);
+    const findings = await admin.flows.findings();
+    const outdated = { kind: 'query-outdated-rules', cause: expect.stringContaining("ksqlDB's rules") };
+    expect(findings).toMatchObject([outdated, outdated, outdated]);
+    const [lossy, ...others] = findings.filter(({ detail }) => detail === undefined);
+    expect([lossy?.remedy, others]).toEqual([expect.stringMatching(/deleted from trimmed.*DROP TABLE COUNTS;/), []]);
+    for (const { detail } of findings) if (detail !== undefined) await workers.run(detail);
+    await expectRows('sums', [
+      ['a', 4000000001],
+      [null, 3],
+    ]);
+    await expectRows('halves', [
+      ['a', 1],
+      [null, 2],
+    ]);
+    await sleep(10_000);
+    expect(await admin.flows.findings()).toEqual([lossy]);
   }));

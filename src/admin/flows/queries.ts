@@ -23,6 +23,7 @@ import type { Collector } from './collector.ts';
 import { type Advice, lossFindings, STALLED_AFTER_MS, waitFindings, withDeadLetterTopics } from './incidents.ts';
 import { type OwnerState, ownerFindings, ownerStates } from './owners.ts';
 import { fieldFindings } from './query-fields.ts';
+import { findTrimmed, rebuildAdviceIn, rulesFindings } from './query-rules.ts';
 
 /** A stored SQL query, reduced to what the health findings need. `unseen` lists the fields that it names but that no sampled record had. */
 interface Query extends Pick<Component, 'reads' | 'writes'> {
@@ -41,6 +42,7 @@ interface QueryStatus {
   readonly errors: readonly QueryError[];
   readonly incidents: readonly IncidentEntry[];
   readonly missingTopics: readonly string[];
+  readonly trimmedTopics: ReadonlySet<string> | undefined;
   readonly ownerState: OwnerState | undefined;
   readonly hasWorker: boolean;
   readonly nowMs: number;
@@ -88,6 +90,10 @@ export class QueryCollector implements Collector {
       client.admin.groups.list({ signal, recent: true }),
       ownerStates(this.#access, queries, signal),
     ]);
+    const outdated = queries.filter((query) => rebuildAdviceIn(incidents.get(query.application) ?? [], query) !== undefined);
+    const inputs = topics.filter(({ name }) => outdated.some(({ reads }) => reads.includes(name)));
+    // A partition without a leader must not hide the other findings.
+    const trimmedTopics = await findTrimmed(client, inputs, signal).catch(() => undefined);
     const existing = new Set(topics.map(({ name }) => name));
     const live = new Set(groups.flatMap(({ group, members }) => (members > 0 ? group : [])));
     const nowMs = environment.wallMs();
@@ -97,6 +103,7 @@ export class QueryCollector implements Collector {
         errors: currentErrors(failures.get(application) ?? [], revision, nowMs),
         incidents: incidents.get(application) ?? [],
         missingTopics: [...reads, ...writes].filter((topic) => !existing.has(topic)),
+        trimmedTopics,
         ownerState: owners.get(callerKey(owner)),
         hasWorker: live.has(WORKERS_GROUP) || live.has(streamsNames.instances(application)),
         nowMs,
@@ -134,7 +141,7 @@ function parseQuery(json: unknown): Query | undefined {
 function componentOf(query: Query, facts: QueryStatus): Component {
   const { id, application, reads, writes, isPaused } = query;
   const { incidents, ownerState, hasWorker, nowMs } = facts;
-  const failure = isPaused || ownerState === 'removed' ? undefined : failureOf(facts);
+  const failure = isPaused || ownerState === 'removed' ? undefined : failureOf(id, facts);
   const hasFailed = failure !== undefined || ownerState === 'removed';
   const state = isPaused ? 'paused' : hasFailed ? 'failed' : hasWorker ? 'running' : 'stopped';
   const findings = [
@@ -145,6 +152,7 @@ function componentOf(query: Query, facts: QueryStatus): Component {
     state === 'running' ? waitFindings(incidents, ADVICE, nowMs) : [],
     lossFindings(incidents, withDeadLetterTopics(ADVICE, query.deadLetterTopics), application),
     fieldFindings(query, incidents),
+    rulesFindings(query, incidents, facts.trimmedTopics),
   ].flat();
   const groups = [application, streamsNames.instances(application)];
   return { type: 'query', name: id, state, reads, writes, groups, stalledAfterMs: STALLED_AFTER_MS, findings };
@@ -166,7 +174,14 @@ const NO_WORKER: ComponentFinding = {
   remedy: 'Start one with `flotilla worker`.',
 };
 
-function failureOf({ errors, missingTopics }: QueryStatus): ComponentFinding | undefined {
+const FAILURE_REMEDY = 'It continues by itself once the cause is gone. If that is in its statement, use CREATE OR REPLACE or TERMINATE.';
+
+function recordRemedyOf(id: string): string {
+  const resume = `RESUME \`${id.replaceAll('`', '``')}\` WITH (DEAD_LETTER_TOPIC = 'failed')`;
+  return `Correct the query with CREATE OR REPLACE. Or set such records aside, and continue, with ${resume}.`;
+}
+
+function failureOf(id: string, { errors, missingTopics }: QueryStatus): ComponentFinding | undefined {
   const failed = { kind: 'query-failed', severity: 'degraded' } as const;
   if (missingTopics.length > 0) {
     return {
@@ -187,6 +202,6 @@ function failureOf({ errors, missingTopics }: QueryStatus): ComponentFinding | u
     detail: last.message,
     place: last.place,
     atMs: last.atMs,
-    remedy: 'It continues by itself once the cause is gone. If that is in its statement, use CREATE OR REPLACE or TERMINATE.',
+    remedy: last.place === undefined ? FAILURE_REMEDY : recordRemedyOf(id),
   };
 }

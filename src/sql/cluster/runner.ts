@@ -17,10 +17,10 @@ import type { CatalogControl } from './catalog-control.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import { delaysOf, upstreamOf } from './chains.ts';
 import type { FailureLog } from './failure-log.ts';
-import { FieldReports } from './field-reports.ts';
 import { InputWatch, type InputWatchDependencies } from './input-watch.ts';
 import type { EngineContext } from './options.ts';
 import type { LoggedQuery, ProcessingLog } from './processing-log.ts';
+import { QueryReports } from './query-reports.ts';
 import { requireAccess, topicAccessOf, watchAccess } from './rights.ts';
 import { openStoredTable } from './stored-tables.ts';
 import { openStoredView } from './stored-views.ts';
@@ -58,7 +58,7 @@ export class Runner {
   readonly #failures: FailureLog;
   readonly #processingLog: ProcessingLog;
   readonly #logged: LoggedQuery;
-  readonly #fields: FieldReports;
+  readonly #reports: QueryReports;
   readonly #inputs: InputWatch;
   readonly #stopping = new AbortController();
   #failuresInRow = 0;
@@ -77,7 +77,7 @@ export class Runner {
     this.#failures = failures;
     this.#processingLog = processingLog;
     this.#logged = { id: query.id, owner: query.owner, read: topicAccessOf(query.plan).read, sink: query.plan.sink?.topic };
-    this.#fields = new FieldReports(site, query);
+    this.#reports = new QueryReports(site, query);
     this.ended = this.#run(previous);
   }
 
@@ -125,7 +125,7 @@ export class Runner {
       await pause(environment, withJitter(waitMs, environment.uint32() / 2 ** 32), signal);
     }
     void this.#failures.recovered(this.query);
-    await this.#fields.flush();
+    await this.#reports.flush();
   }
 
   #report(error: unknown): void {
@@ -151,7 +151,7 @@ export class Runner {
       registry,
       signal,
       ordersSink: true,
-      notes: this.#fields.notes,
+      notes: this.#reports.notes,
       schemas: this.#inputs,
       onFailure,
       isLive: () => this.#isLive(),
@@ -201,7 +201,7 @@ export class Runner {
     for (let wasRestoring = false; ; wasRestoring = isRestoring()) {
       await pause(environment, RECOVERY_MS, signal);
       if (signal.aborted) return;
-      await this.#fields.flush();
+      await this.#reports.flush();
       if (wasRestoring || isRestoring()) continue;
       this.#failuresInRow = 0;
       this.#hasRetriedForInputs = false;

@@ -1,23 +1,48 @@
-/**
- * Rejects the current time in steps over tables. Such a step retracts a changed row by computing the old row again. If that read the clock,
- * it would retract a value that it never added.
- */
+/** Rejects the current time where a stored result would not follow it. */
 
 import { objectsIn } from '../catalog/first-format.ts';
 import { type Place, SqlError } from '../errors.ts';
-import type { Checked } from '../expressions/checked.ts';
+import type { Checked, CheckedCall } from '../expressions/checked.ts';
 import { readsClock } from '../functions/standard/times/index.ts';
 import { kindOf, type Step, stepsOf } from './steps.ts';
 
 /**
  * Rejects NOW() and similar functions in `step` and all earlier steps, where they apply to a table's rows. `step` is the input of the
- * query's final SELECT list. ksqlDB's own clock functions remain allowed.
+ * query's final SELECT list. Such a step retracts a changed row by computing the old row again, so it would retract a value that it never
+ * added. ksqlDB's own clock functions remain allowed.
  * @throws SqlError
  */
 export function refuseClockOnTables(step: Step, place: Place): void {
   if (!objectsIn(stepsOf(step).map(expressionsOverTables)).some(readsClock)) return;
   const advice = 'Write CREATE MATERIALIZED VIEW, or use a pull query.';
   throw new SqlError(`A table's rows are computed only when they change, so they cannot depend on the present time here. ${advice}`, place);
+}
+
+/**
+ * Rejects a total without a window over rows that the current time selects. A stream's row is tested once, so it would never leave the
+ * total.
+ * @throws SqlError
+ */
+export function refuseClockBeforeTotals(root: Step, place: Place): void {
+  const totals = stepsOf(root).filter((step) => step.kind === 'aggregate' && step.window === undefined);
+  const conditions = totals.flatMap(stepsOf).flatMap((step): readonly unknown[] => {
+    if (step.kind === 'filter') return [step.condition];
+    return step.kind === 'aggregate' ? objectsIn([step.keys, step.calls]).filter(isCondition) : [];
+  });
+  if (!objectsIn(conditions).some(isClockCall)) return;
+  throw new SqlError(
+    'This query tests each row once, so rows would not leave its totals as they age. Write CREATE MATERIALIZED VIEW.',
+    place,
+  );
+}
+
+function isCondition(part: Partial<Checked>): boolean {
+  return part.type?.kind === 'BOOLEAN';
+}
+
+/** Whether a node reads the clock, with a function of either dialect. */
+export function isClockCall(node: Partial<CheckedCall>): boolean {
+  return readsClock(node) || (node.args?.length === 0 && (node.name === 'UNIX_TIMESTAMP' || node.name === 'UNIX_DATE'));
 }
 
 function expressionsOverTables(step: Step): readonly Checked[] {

@@ -6,7 +6,7 @@ import type { Checked, Dialect } from '../expressions/checked.ts';
 import type { Expression, Query } from '../syntax/tree.ts';
 import type { Column } from '../types.ts';
 import { ONLY_KEY } from './aggregates.ts';
-import { refuseClockOnTables } from './clock.ts';
+import { refuseClockBeforeTotals, refuseClockOnTables } from './clock.ts';
 import { columnAt, idOf } from './fields.ts';
 import { adaptKey } from './key-types.ts';
 import { isEqualTo, type KeyColumn, type Planner, sourceRelation } from './relation.ts';
@@ -39,6 +39,7 @@ function select(query: Query, dialect: Dialect, resolve: Resolve, isPersistent: 
   // No OR REPLACE can make a push query need more columns.
   const selection = planSelect(query, planner, new Map(), !isPersistent);
   refuseClockOnTables(selection.input.step, query);
+  if (isPersistent && dialect.name === 'postgresql') refuseClockBeforeTotals(selection.input.step, query);
   for (const task of tasks) task();
   return selection;
 }

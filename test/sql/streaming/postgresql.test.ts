@@ -71,3 +71,11 @@ test("texts sort by their code points, and in ksqlDB's dialect by their code uni
     expect(await table(ranked, ...inputs)).toEqual({ 1: { C: 'ｚ' } });
   }
 });
+
+test.for([
+  "COUNT(*) AS n FROM orders WHERE ROWTIME > NOW() - INTERVAL '1 hour'",
+  'COUNT(*) FILTER (WHERE ROWTIME > UNIX_TIMESTAMP() - 1000) AS n FROM orders',
+])('SELECT %s is refused, because its rows would never leave the total', async (select) => {
+  await expect(results(`${TABLE} SELECT ${select};`, [])).rejects.toThrow('Write CREATE MATERIALIZED VIEW');
+  expect(await results(`${TABLE} SELECT ${select.replace('FROM orders', '$& WINDOW TUMBLING (SIZE 1 HOUR)')};`, [])).toEqual([]);
+});

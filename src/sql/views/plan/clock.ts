@@ -6,7 +6,7 @@ import type { Checked, CheckedCall } from '../../expressions/checked.ts';
 import { MIRRORED } from '../../expressions/compile-conditions.ts';
 import { constantOf, stringOf } from '../../expressions/literals.ts';
 import { operatorOf, predicate } from '../../expressions/standard/nodes.ts';
-import { readsClock } from '../../functions/standard/times/index.ts';
+import { isClockCall } from '../../plan/clock.ts';
 import { hasCall } from '../../pull/plan/correlation.ts';
 import { exchangeOf, refuse } from './builders.ts';
 import type { Lowering } from './context.ts';
@@ -35,10 +35,6 @@ const FOLLOWED_ARGUMENTS: Readonly<Record<string, number>> = {
   FROM_UNIXTIME: 0,
   TO_TIMESTAMP: 0,
 };
-
-function isClockCall(call: CheckedCall): boolean {
-  return readsClock(call) || (call.args.length === 0 && (call.name === 'UNIX_TIMESTAMP' || call.name === 'UNIX_DATE'));
-}
 
 export function dependsOnClock(expression: Checked): boolean {
   return hasCall(expression, isClockCall);

@@ -1,0 +1,74 @@
+/**
+ * A stored query keeps the rules that it was planned with, because its state depends on them. This finds the rules that can give it wrong
+ * results, and writes the statements that compute its result again.
+ */
+import { MAX_INCIDENT_CHARS, type RebuildAdvice } from '../../contracts/incidents.ts';
+import type { PersistentQuery } from '../catalog/catalog.ts';
+import { hasExactForm } from '../functions/aggregates/declare.ts';
+import { dialectOfPlan, kindOf, type Plan, type Step, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { timeFlawsOf } from '../plan/time-flaws.ts';
+import { tokensOf } from '../syntax/lexer.ts';
+import { nameText } from '../syntax/names.ts';
+import { DIALECT, namedDialect, OFFSET_RESET, type Settings } from './settings.ts';
+
+/** The first version of plans that read a declared stream from its beginning. */
+const READS_EXISTING_VERSION = 5;
+
+/** Returns undefined if the query's rules are right, or are those that its author asked for. */
+export function rebuildAdviceOf(query: PersistentQuery): RebuildAdvice | undefined {
+  const flaws = flawsOf(query);
+  if (flaws.length === 0) return undefined;
+  const { end, steps } = stepsFor(query);
+  const script = [end, ...settingStatementsOf(query.plan.settings), inOneLine(query.statement)].join(' ');
+  // Health shows one line of limited length, and a part of a script must not be run. An INSERT needs a further step.
+  const isShown = !query.isInsert && script.length <= MAX_INCIDENT_CHARS && !/\p{Cc}/u.test(script);
+  return { cause: flaws.join(' '), steps, script: isShown ? script : undefined };
+}
+
+function flawsOf({ plan, statement }: PersistentQuery): string[] {
+  if (plan.view !== undefined) return [];
+  const isChosen = namedDialect(plan.settings) === 'ksqldb';
+  const flaws: string[] = [];
+  if (dialectOfPlan(plan) === 'ksqldb' && !isChosen)
+    flaws.push("It follows ksqlDB's rules without being asked: integers wrap, and null groups and bad records are left out.");
+  if (!isChosen && startedAtEnd(plan)) flaws.push('It has left out the records that were older than itself.');
+  if (stepsOf(plan.root).some(hasRoundedSums)) flaws.push('Its sums keep rounding errors from rows that have changed since.');
+  return isChosen ? flaws : [...flaws, ...timeFlawsOf(plan, statement)];
+}
+
+/** Whether the plan skipped the records of a declared stream by default. Its release marked the results that it read in full. */
+function startedAtEnd({ version, settings, root }: Plan): boolean {
+  if (version >= READS_EXISTING_VERSION || settings[OFFSET_RESET] !== undefined) return false;
+  return sourcesOf(root).some((source) => source.kind === 'STREAM' && source.statement !== '' && !('dialect' in source));
+}
+
+function hasRoundedSums(step: Step): boolean {
+  return step.kind === 'aggregate' && !step.isExact && kindOf(step.input) === 'TABLE' && step.calls.some(hasExactForm);
+}
+
+/** Returns the statement that ends the query, and the advice around it. */
+function stepsFor({ id, target, isInsert, plan }: PersistentQuery): { readonly end: string; readonly steps: string } {
+  const name = nameText(target);
+  const again = `its statement again, which EXPLAIN ${nameText(id)} shows beforehand.`;
+  if (isInsert) {
+    const end = `TERMINATE ${nameText(id)};`;
+    const emptying = `It then writes all its results a second time, so create ${name} anew in between, after DROP STREAM ${name} DELETE TOPIC.`;
+    return { end, steps: `Run ${end} and then ${again} ${emptying}` };
+  }
+  // A new query corrects the rows in a table's topic, but cannot take back a stream's records.
+  const end = plan.sink?.kind === 'STREAM' ? `DROP STREAM ${name} DELETE TOPIC;` : `DROP TABLE ${name};`;
+  return { end, steps: `Run ${end} and then ${again} If queries read ${name}, drop them first and create them again afterwards.` };
+}
+
+/** Returns the statements that restore a query's settings, except that the new query reads all records. */
+function settingStatementsOf(stored: Settings): string[] {
+  const { [OFFSET_RESET]: _start, [DIALECT]: _dialect, ...kept } = stored;
+  const settings = namedDialect(stored) === 'ksqldb' ? { ...kept, [DIALECT]: 'ksqldb', [OFFSET_RESET]: 'earliest' } : kept;
+  return Object.entries(settings).map(([name, value]) => `SET '${name}' = '${value.replaceAll("'", "''")}';`);
+}
+
+/** Returns a statement without its comments, and with one space wherever it had any white space. */
+function inOneLine(statement: string): string {
+  const tokens = tokensOf(statement).filter(({ kind }) => kind !== 'comment');
+  return tokens.map(({ text, start }, at) => (at === 0 || tokens[at - 1]?.end === start ? text : ` ${text}`)).join('');
+}
