@@ -17,7 +17,6 @@ echo '{"name": "first", "config": {"connector.class": "FileStreamSource", "file"
 flotilla connect plugins
 # The query loads the native code of its store, so the build fails if the image lacks it.
 timeout 120 flotilla sql -e "CREATE STREAM words (word STRING) WITH (KAFKA_TOPIC = 'words', FORMAT = 'JSON', PARTITIONS = 1);
-  SET 'auto.offset.reset' = 'earliest';
   CREATE TABLE counts AS SELECT word, COUNT(*) AS times FROM words GROUP BY word;
   INSERT INTO words VALUES ('one');
   SELECT * FROM counts EMIT CHANGES LIMIT 1;"

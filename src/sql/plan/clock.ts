@@ -18,22 +18,23 @@ export function refuseClockOnTables(step: Step, place: Place): void {
   throw new SqlError(`A table's rows are computed only when they change, so they cannot depend on the present time here. ${advice}`, place);
 }
 
-/**
- * Rejects a total without a window over rows that the current time selects. A stream's row is tested once, so it would never leave the
- * total.
- * @throws SqlError
- */
+/** Rejects a plan for which {@link hasClockBeforeTotals} holds. @throws SqlError */
 export function refuseClockBeforeTotals(root: Step, place: Place): void {
+  if (!hasClockBeforeTotals(root)) return;
+  throw new SqlError(
+    'This query tests each row once, so rows would not leave its totals as they age. Write CREATE MATERIALIZED VIEW.',
+    place,
+  );
+}
+
+/** Whether the current time selects the rows of a total without a window. A row is tested once, so it would never leave the total. */
+export function hasClockBeforeTotals(root: Step): boolean {
   const totals = stepsOf(root).filter((step) => step.kind === 'aggregate' && step.window === undefined);
   const conditions = totals.flatMap(stepsOf).flatMap((step): readonly unknown[] => {
     if (step.kind === 'filter') return [step.condition];
     return step.kind === 'aggregate' ? objectsIn([step.keys, step.calls]).filter(isCondition) : [];
   });
-  if (!objectsIn(conditions).some(isClockCall)) return;
-  throw new SqlError(
-    'This query tests each row once, so rows would not leave its totals as they age. Write CREATE MATERIALIZED VIEW.',
-    place,
-  );
+  return objectsIn(conditions).some(isClockCall);
 }
 
 function isCondition(part: Partial<Checked>): boolean {

@@ -5,6 +5,7 @@
 import { MAX_INCIDENT_CHARS, type RebuildAdvice } from '../../contracts/incidents.ts';
 import type { PersistentQuery } from '../catalog/catalog.ts';
 import { hasExactForm } from '../functions/aggregates/declare.ts';
+import { hasClockBeforeTotals } from '../plan/clock.ts';
 import { dialectOfPlan, kindOf, type Plan, type Step, sourcesOf, stepsOf } from '../plan/steps.ts';
 import { timeFlawsOf } from '../plan/time-flaws.ts';
 import { tokensOf } from '../syntax/lexer.ts';
@@ -18,11 +19,14 @@ const READS_EXISTING_VERSION = 5;
 export function rebuildAdviceOf(query: PersistentQuery): RebuildAdvice | undefined {
   const flaws = flawsOf(query);
   if (flaws.length === 0) return undefined;
-  const { end, steps } = stepsFor(query);
+  const end = endingOf(query);
+  const edit = neededEditOf(query);
+  const steps = [`Run ${end} and then its statement again, which EXPLAIN ${nameText(query.id)} shows beforehand.`, edit, noteOn(query)];
   const script = [end, ...settingStatementsOf(query.plan.settings), inOneLine(query.statement)].join(' ');
-  // Health shows one line of limited length, and a part of a script must not be run. An INSERT needs a further step.
-  const isShown = !query.isInsert && script.length <= MAX_INCIDENT_CHARS && !/\p{Cc}/u.test(script);
-  return { cause: flaws.join(' '), steps, script: isShown ? script : undefined };
+  // Health shows one line of limited length, and a part of a script must not be run.
+  const fits = script.length <= MAX_INCIDENT_CHARS && !/\p{Cc}/u.test(script);
+  const isComplete = edit === '' && !query.isInsert;
+  return { cause: flaws.join(' '), steps: steps.filter(Boolean).join(' '), script: fits && isComplete ? script : undefined };
 }
 
 function flawsOf({ plan, statement }: PersistentQuery): string[] {
@@ -33,6 +37,7 @@ function flawsOf({ plan, statement }: PersistentQuery): string[] {
     flaws.push("It follows ksqlDB's rules without being asked: integers wrap, and null groups and bad records are left out.");
   if (!isChosen && startedAtEnd(plan)) flaws.push('It has left out the records that were older than itself.');
   if (stepsOf(plan.root).some(hasRoundedSums)) flaws.push('Its sums keep rounding errors from rows that have changed since.');
+  if (!isChosen && hasClockBeforeTotals(plan.root)) flaws.push('Rows do not leave its totals as they age.');
   return isChosen ? flaws : [...flaws, ...timeFlawsOf(plan, statement)];
 }
 
@@ -46,18 +51,25 @@ function hasRoundedSums(step: Step): boolean {
   return step.kind === 'aggregate' && !step.isExact && kindOf(step.input) === 'TABLE' && step.calls.some(hasExactForm);
 }
 
-/** Returns the statement that ends the query, and the advice around it. */
-function stepsFor({ id, target, isInsert, plan }: PersistentQuery): { readonly end: string; readonly steps: string } {
+/** Returns the statement that ends the query. A new query corrects the rows in a table's topic, but cannot take back a stream's records. */
+function endingOf({ id, target, isInsert, plan }: PersistentQuery): string {
+  if (isInsert) return `TERMINATE ${nameText(id)};`;
+  return plan.sink?.kind === 'STREAM' ? `DROP STREAM ${nameText(target)} DELETE TOPIC;` : `DROP TABLE ${nameText(target)};`;
+}
+
+/** Says what to change in a statement that would now be refused. Returns an empty text for any other. */
+function neededEditOf({ plan, statement }: PersistentQuery): string {
+  if (namedDialect(plan.settings) === 'ksqldb') return '';
+  if (hasClockBeforeTotals(plan.root)) return 'Write it as CREATE MATERIALIZED VIEW, with another KAFKA_TOPIC.';
+  const isFinal = stepsOf(plan.root).some((step) => step.kind === 'aggregate' && step.window?.isFinal);
+  const hasGrace = tokensOf(statement).some(({ kind, value }) => kind === 'word' && value === 'GRACE');
+  return isFinal && !hasGrace ? 'Add a GRACE PERIOD to its WINDOW.' : '';
+}
+
+function noteOn({ target, isInsert }: PersistentQuery): string {
   const name = nameText(target);
-  const again = `its statement again, which EXPLAIN ${nameText(id)} shows beforehand.`;
-  if (isInsert) {
-    const end = `TERMINATE ${nameText(id)};`;
-    const emptying = `It then writes all its results a second time, so create ${name} anew in between, after DROP STREAM ${name} DELETE TOPIC.`;
-    return { end, steps: `Run ${end} and then ${again} ${emptying}` };
-  }
-  // A new query corrects the rows in a table's topic, but cannot take back a stream's records.
-  const end = plan.sink?.kind === 'STREAM' ? `DROP STREAM ${name} DELETE TOPIC;` : `DROP TABLE ${name};`;
-  return { end, steps: `Run ${end} and then ${again} If queries read ${name}, drop them first and create them again afterwards.` };
+  if (!isInsert) return `If queries read ${name}, drop them first and create them again afterwards.`;
+  return `It then writes all its results a second time, so create ${name} anew in between, after DROP STREAM ${name} DELETE TOPIC.`;
 }
 
 /** Returns the statements that restore a query's settings, except that the new query reads all records. */

@@ -8,20 +8,20 @@ import { entriesAfter, planIn } from './snapshots.ts';
 const SUMS = 'CREATE TABLE o AS SELECT n, SUM(x) FROM t GROUP BY n;';
 const LEFT_JOIN = 'CREATE STREAM o AS SELECT a.k, b.n FROM a LEFT JOIN b WITHIN 1 HOUR ON a.k = b.k;';
 const LOOKUP = 'CREATE STREAM o AS SELECT a.k, t.n FROM a JOIN t ON a.k = t.k;';
-const FINAL = 'CREATE TABLE o AS SELECT k, COUNT(*) FROM a WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY k EMIT FINAL;';
+const DAILY = 'CREATE TABLE o AS SELECT k, COUNT(*) FROM a WINDOW TUMBLING (SIZE 24 HOURS) GROUP BY k;';
 
 async function queryOf(script: string): Promise<PersistentQuery> {
   return [...new Catalog(await entriesAfter(script)).queries.values()][0]!;
 }
 
-test.for([SUMS, LEFT_JOIN, LOOKUP, FINAL])('a new %s needs no rebuild in either dialect', async (statement) => {
+test.for([SUMS, LEFT_JOIN, LOOKUP, DAILY])('a new %s needs no rebuild in either dialect', async (statement) => {
   for (const script of [statement, KSQLDB + statement]) expect(rebuildAdviceOf(await queryOf(script))).toBeUndefined();
 });
 
 test.for([
   [LEFT_JOIN, /older than itself.*unmatched/],
   [LOOKUP, /newer row/],
-  [FINAL, /no grace/],
+  [DAILY, /no grace/],
 ] as const)("%s with ksqlDB's times in PostgreSQL's dialect is rebuilt by its script", async ([statement, cause]) => {
   const query = await queryOf(KSQLDB + statement);
   const settings = { 'flotilla.sql.dialect': 'postgresql', 'flotilla.quiet.after.ms': '-1' };
@@ -45,4 +45,14 @@ test('a script that health would show in part is left out', async () => {
     const advice = rebuildAdviceOf({ ...query, plan: { ...query.plan, settings: {} } });
     expect(advice).toMatchObject({ script: undefined, steps: expect.stringContaining('DROP STREAM O DELETE TOPIC;') });
   }
+});
+
+test.for([
+  [DAILY.replace(';', ' EMIT FINAL;'), 'GRACE PERIOD'],
+  ['CREATE TABLE o AS SELECT COUNT(*) FROM a WHERE ROWTIME > UNIX_TIMESTAMP() - 1000;', 'CREATE MATERIALIZED VIEW'],
+] as const)('%s would be refused after its DROP, so the advice says what to change', async ([statement, change]) => {
+  await expect(queryOf(statement)).rejects.toThrow(change);
+  const query = await queryOf(KSQLDB + statement);
+  const advice = rebuildAdviceOf({ ...query, plan: { ...query.plan, settings: {} } });
+  expect(advice).toMatchObject({ script: undefined, steps: expect.stringContaining(change) });
 });
