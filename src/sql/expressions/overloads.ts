@@ -24,6 +24,7 @@ import type { Checked, CheckedCall, Dialect } from './checked.ts';
 import { converted, forced } from './coercion.ts';
 import { constantOf, stringOf } from './literals.ts';
 import { parametersFor, parseSignature, type Signature, type TypePattern } from './signatures.ts';
+import { twoValued } from './standard/filters.ts';
 import { checkTypeSize } from './type-names.ts';
 import { asDecimal, isNumeric, sharedType } from './widening.ts';
 
@@ -85,7 +86,7 @@ export function resolveCall(fn: SqlFunction, given: readonly Argument[], dialect
   const fit = chooseOverload(fn, given, dialect, place);
   const { signature, resultOf } = fit.overload;
   const args = fit.args.map((arg, at) =>
-    arg.kind === 'pending' ? checkLambda(arg, fit.parameters[at] as Signature, fit.bindings, dialect) : arg,
+    arg.kind === 'pending' ? checkLambda(arg, fit.parameters[at] as Signature, fit.bindings, { fn, dialect, place }) : arg,
   );
   const { result } = parseSignature(signature);
   let computed: SqlType | undefined;
@@ -289,7 +290,7 @@ function checkLambda(
   { parameterCount, place, checkBody }: PendingLambda,
   pattern: Signature,
   bindings: TypeBindings,
-  dialect: Dialect,
+  { fn, dialect }: CallContext,
 ): Checked {
   const given = checkBody(pattern.parameters.map((parameter) => typeFor(parameter, NULL, bindings) ?? NULL));
   // The lambda's result type may bind only those type variables that are still free, because the other arguments have already been
@@ -301,7 +302,9 @@ function checkLambda(
   const body =
     type &&
     (converted(given, type, 'widening', place) ?? (dialect.name === 'postgresql' ? standardArgument(given, type, place) : undefined));
-  if (body !== undefined) return { kind: 'lambda', type: body.type, parameterCount, args: [body] };
+  // FILTER fails on a null, which a comparison of PostgreSQL's can give. Here it counts as false, as in WHERE.
+  const isFilter = fn.name === 'FILTER' && dialect.name === 'postgresql';
+  if (body !== undefined) return { kind: 'lambda', type: body.type, parameterCount, args: [isFilter ? twoValued(body) : body] };
   const wanted = type === undefined ? 'another type' : typeText(type);
   throw new SqlError(`This lambda gives ${typeText(given.type)}, but must give ${wanted}.`, place);
 }

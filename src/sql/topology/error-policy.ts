@@ -32,7 +32,7 @@ export function errorPolicyOf(plan: Plan): Policies['onError'] {
   return skipsFailures(dialectOfPlan(plan), plan.settings) ? 'skip' : 'fail';
 }
 
-/** Fails a table's record that has no key. If the query skips failures, it returns undefined, which the stream engine counts as such a loss. */
+/** Fails a table's record without a key. If the query skips failures, it returns undefined, which the stream engine counts as a loss. */
 export function rejectKeyless(policy: Policies['onError']): undefined {
   if (policy !== 'skip') throw KEYLESS_RECORD;
   return undefined;

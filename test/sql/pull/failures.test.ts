@@ -54,6 +54,11 @@ test('a record that a query does not need does not stop it', async () => {
   expect(await world.rows('SELECT k FROM t WHERE 10 / v = 2')).toEqual([[1]]);
 });
 
+test('FILTER leaves out the items for which its lambda is null', async () => {
+  const world = await World.of(STOPPING);
+  expect(await world.rows('SELECT FILTER(ARRAY[1, NULL, 3], x => x > 1)')).toEqual([[[3]]]);
+});
+
 test('DELETE deletes nothing if its condition fails on a row', async () => {
   const table = "CREATE TABLE t (k INT PRIMARY KEY, v INT) WITH (KAFKA_TOPIC='t', FORMAT='JSON');";
   const world = await World.of(`${STOPPING} ${table} INSERT INTO t VALUES (1, 5), (2, 0);`);

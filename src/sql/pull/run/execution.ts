@@ -54,9 +54,9 @@ export function quietRuntimeOf({ functions, settings, host }: StatementContext):
 }
 
 /**
- * The shared state of one run of a pull query. It stops at a failed row or counts it, tracks memory against the query's limit, and yields to the event loop
- * every TURN_MS. Memory is reserved for the peak: bytes that a step releases are reused by later steps, and not returned to the worker.
- * After `stop` or an abort, the run returns no further batch.
+ * The shared state of one run of a pull query. It stops at a failed row or counts it, tracks memory against the query's limit, and yields
+ * to the event loop every TURN_MS. Memory is reserved for the peak: bytes that a step releases are reused by later steps, and not returned
+ * to the worker. After `stop` or an abort, the run returns no further batch.
  */
 export class Execution {
   readonly data: PullDataSource;
