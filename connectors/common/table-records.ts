@@ -3,9 +3,19 @@
  * row. So a sink that keeps tables mirrors such records by their keys, without being told to.
  */
 import { hash } from 'node:crypto';
-import { DataError, plainJson, type Schema, type SinkContext, type SinkRecord, type Struct, VIEW_HEADER } from 'flotilla/connect';
+import {
+  ConnectorError,
+  DataError,
+  plainJson,
+  type Schema,
+  type SinkContext,
+  type SinkRecord,
+  type Struct,
+  VIEW_HEADER,
+} from 'flotilla/connect';
 import { envelopeOf, isSchemaChange } from './debezium/events.ts';
 import { isObject } from './structs.ts';
+import { temporalOf } from './temporal.ts';
 
 /** The column that has {@link keyText} in a view's copy. */
 export const KEY_COLUMN = '_key';
@@ -112,4 +122,18 @@ export async function dropTruncations(
     context.reject(record, new DataError(`The source's table was truncated, and no resync will delete its rows. ${advice}`));
   }
   return truncations.length === 0 ? records : records.filter((record) => !isTruncation(record));
+}
+
+/**
+ * Refuses to change a column's type for a view's times or bytes, because the column may hold earlier ones as their numbers or in Base64.
+ * Converting those would leave two spellings in it. Call it before a column gets a type of another kind.
+ * @throws ConnectorError
+ */
+export function refuseRetypedView(record: SinkRecord, schema: Schema | undefined, column: string): void {
+  const isEncoded = temporalOf(schema)?.unit !== undefined || (schema?.type === 'bytes' && schema.name === undefined);
+  if (!isEncoded || !isViewRecord(record)) return;
+  throw new ConnectorError(
+    `The view in ${record.origin.topic} has times or bytes in ${column}, and its copy has a column of another type. Stop the ` +
+      "connector, drop the table, and reset the connector's offsets.",
+  );
 }

@@ -1,5 +1,6 @@
 /** Changes the types of the columns that cannot hold a record's values, so that neither those nor the stored values change. */
 import { type Data, DataError } from 'flotilla/connect';
+import { refuseRetypedView } from '../../common/table-records.ts';
 import { describeType, type Field, struct, type Type } from '../format/schema.ts';
 import { eventOf } from '../rows/changes.ts';
 import { createConverter, IGNORE_ALTERATIONS } from '../rows/convert.ts';
@@ -55,6 +56,7 @@ async function retypeColumn(editor: TableEditor, sample: RowSample, name: string
   for (const type of findWiderTypes(source.type, data, mayRewrite ? latitudeOf(sample) : 'numbers')) {
     if (await promote(table, source, type)) return true;
     if (!mayRewrite) return false;
+    if (type === 'string' || type === 'binary') refuseRetypedView(sample.record, data.schema, source.name);
     const obstacle = await findRewriteObstacle(table, { source, name: source.name });
     if (obstacle !== undefined && fitsSomehow) return false;
     if (obstacle !== undefined)

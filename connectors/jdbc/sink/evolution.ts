@@ -1,5 +1,6 @@
 /** Alters a table so that it takes a batch's rows: its mark, its key, and the types of its columns. `Tables` adds the columns. */
 import { ConnectorError, OutageError, type SinkContext } from 'flotilla/connect';
+import { refuseRetypedView } from '../../common/table-records.ts';
 import type { WiderType } from '../copies.ts';
 import { type Column, type Connection, quotedName, StatementRefusedError, type StatementShape, type TableName } from '../dialect.ts';
 import type { Columns } from './columns.ts';
@@ -138,7 +139,7 @@ export class Evolution {
   }
 
   /** Returns the first change of a column that a row needs. */
-  #changeFor(table: TableName, columns: Columns, { effect, cells }: SinkRow): ColumnChange | undefined {
+  #changeFor(table: TableName, columns: Columns, { effect, cells, record }: SinkRow): ColumnChange | undefined {
     const isOwn = columns.mark !== undefined;
     const isNew = (change: ColumnChange) => !this.#futile.has(idOf(table, change));
     let required = 0;
@@ -146,6 +147,7 @@ export class Evolution {
       const column = columns.get(cell.name);
       if (column === undefined) continue;
       const wider = widerTypeOf(cell, column, isOwn);
+      if (wider?.type === 'text' || wider?.type === 'bytea') refuseRetypedView(record, cell.schema, column.name);
       const change = wider && { column, wider, isKey: cell.isKey };
       if (change !== undefined && isNew(change)) return change;
       if (column.isRequired && cell.value !== null) required++;

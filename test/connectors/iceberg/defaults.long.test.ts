@@ -1,8 +1,8 @@
 /** What the sink makes of captured tables and views when its configuration has only addresses and names. */
-import { type Struct, VIEW_HEADER } from 'flotilla/connect';
+import { LOGICAL, type Struct, VIEW_HEADER } from 'flotilla/connect';
 import { expect, it } from 'vitest';
 import { withServer } from '../with-server.ts';
-import { type Given, keyed, Scene, tombstone } from './scene.ts';
+import { type Given, keyed, Scene, structOf, tombstone } from './scene.ts';
 import { startIceberg } from './server.ts';
 
 const server = withServer(startIceberg);
@@ -21,6 +21,14 @@ it('a view becomes an equal table, whose key may be null, be empty, or change', 
   await scene.restart();
   await scene.write([ofView({ city: null }, null), ofView({}, { total: 4 }), ofView({ city: 'Lima' }, null), ofView({}, { total: 5 })]);
   expect([await rows(), scene.rejected, scene.ignored]).toEqual([['null 5'], [], []]);
+});
+
+it("a view's dates are not mixed with their numbers from before they had a type", async () => {
+  const scene = sceneOf();
+  await scene.write([ofView({ id: 1 }, { day: 19_000 })]);
+  const valueSchema = structOf({ day: { type: 'int32', name: LOGICAL.date } });
+  await expect(scene.write([{ ...ofView({ id: 2 }, { day: 19_001 }), valueSchema }])).rejects.toThrow(/drop the table/);
+  expect(await scene.table.columns()).toMatchObject({ day: 'long' });
 });
 
 it("a view keeps its own key in the user's table", async () => {

@@ -34,6 +34,7 @@ describe.each([
 ])('%s', (_, write) => {
   async function run(config: ConstructorParameters<typeof Scene>[1], records: readonly Given[]) {
     const scene = new Scene(server(), config);
+    scene.hasChangeSource = true;
     await write(scene, records);
     const { rejected, ignored, losses } = scene;
     return { rows: await scene.table.rows(), told: [...rejected, ...ignored, ...losses.map(({ count, cause }) => `${count}: ${cause}`)] };

@@ -136,6 +136,15 @@ describe('a sink', () => {
     await hasRows('SELECT id FROM t', ['2']);
   });
 
+  it("stops rather than mix a view's dates with their numbers from before they had a type", async () => {
+    const { add, sink, hasRows, failure, rows } = await start();
+    await add(ofView({ id: 1 }, { day: 19_000 }));
+    await sink();
+    await hasRows('SELECT day FROM t', ['19000']);
+    await add(ofView({ id: 2 }, struct({ day: [{ type: 'int32', name: 'org.apache.kafka.connect.data.Date' }, 19_001] })));
+    expect([await failure(), await rows('SELECT pg_typeof(day) FROM t')]).toEqual([expect.stringContaining('drop the table'), ['numeric']]);
+  });
+
   it('appends the records of an ordinary topic, whatever their keys', async () => {
     const { add, sink, hasRows } = await start('jdbc-sink', 'CREATE TABLE t (n int)');
     await add({ key: '{"id":1}', value: '{"n":1}' }, { key: '{"id":1}', value: '{"n":2}' });
