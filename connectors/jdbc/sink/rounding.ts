@@ -14,9 +14,12 @@ const TIME_TYPES = new Set(['time', 'timetz', 'timestamp', 'timestamptz', 'inter
 const tests = new WeakMap<Column, RoundingTest | null>();
 
 export function isRounded(data: Data, text: TextValue, column: Column): boolean {
-  if (!tests.has(column)) tests.set(column, testOf(column));
-  const test = tests.get(column);
-  if (!test || data.value === null) return false;
+  let test = tests.get(column);
+  if (test === undefined) {
+    test = testOf(column);
+    tests.set(column, test);
+  }
+  if (test === null || data.value === null) return false;
   if (!column.isArray || !Array.isArray(data.value)) return test(data, text ?? '');
   const schema = data.schema?.items;
   return data.value.some((value) => isRounded({ schema, value }, text, column));
