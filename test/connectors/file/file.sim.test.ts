@@ -140,7 +140,7 @@ describe('the file sink', () => {
     fs.writeFileSync(path, 'whole\nhal');
     await send('lines', ['"é"', '{"a":9007199254740993}', { value: null }]);
     await connect.create('c', { ...SINK, 'value.converter': 'JsonConverter', 'value.converter.schemas.enable': false });
-    await holds('whole\nhal\né\n{a=9007199254740993}\nnull\n');
+    await holds('whole\nhal\né\n{"a":9007199254740993}\nnull\n');
   });
 
   it('follows a rename and a truncation', async () => {

@@ -81,6 +81,10 @@ const TYPES = { Short: 'int16', Integer: 'int32', Long: 'int64', Float: 'float',
 const isEarly = (schema: Schema, value: Value) =>
   /Date|Timestamp/.test(JSON.stringify(withDefaults(schema, spelled))) && /"-\d/.test(JSON.stringify(spelled(schema, value)));
 
+/** In a header, Kafka writes a field's default in place of a null. */
+const mayGetDefault = (schema: Schema, value: Value) =>
+  /"default"/.test(JSON.stringify(withDefaults(schema, spelled))) && /null/.test(JSON.stringify(spelled(schema, value)));
+
 const KAFKA_NULLS = { 'replace.null.with.default': true };
 
 const cases: readonly Case[] = [
@@ -103,7 +107,11 @@ const cases: readonly Case[] = [
   },
   // Java prints the address of a byte array.
   { title: 'text', converter: 'org.apache.kafka.connect.storage.StringConverter', samples: without(/"type":"bytes"(?!,"name")/) },
-  { title: 'headers', converter: HEADERS, samples: [...random, ...scalars].filter(({ schema, value }) => !isEarly(schema, value)) },
+  {
+    title: 'headers',
+    converter: HEADERS,
+    samples: [...random, ...scalars].filter(({ schema, value }) => !isEarly(schema, value) && !mayGetDefault(schema, value)),
+  },
   ...Object.entries(TYPES).map(([title, type]) => ({
     title,
     converter: `org.apache.kafka.connect.converters.${title}Converter`,

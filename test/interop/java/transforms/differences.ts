@@ -18,6 +18,7 @@ export interface Difference {
   explains(given: Case, java: Answer, ours: Answer): boolean;
 }
 
+const textOf = (data: unknown) => JSON.stringify(data, (_, part) => (typeof part === 'bigint' ? Number(part) : part));
 const isLogical = (schema: Schema | undefined) => Object.values<unknown>(LOGICAL).includes(schema?.name);
 
 /** Whether both gave a result, and the two are equal after a change to each of their parts. */
@@ -72,7 +73,7 @@ export const DIFFERENCES: readonly Difference[] = [
     row: 'Cast of the text `1` to `boolean`',
     explains: ({ config, data }, java, ours) =>
       /boolean/i.test(config['spec'] ?? '') &&
-      /"1"/.test(JSON.stringify(data, (_, part) => (typeof part === 'bigint' ? Number(part) : part))) &&
+      /"1"/.test(textOf(data)) &&
       areEqualBut(java, ours, (part) => (typeof part === 'boolean' ? true : part)),
   },
   {
@@ -81,9 +82,15 @@ export const DIFFERENCES: readonly Difference[] = [
   },
   {
     row: 'A date before 15 October 1582',
-    explains: (_, java, ours) =>
+    explains: ({ className, data }, java, ours) =>
+      (/TimestampConverter/.test(className) && /"1500-/.test(textOf(data)) && 'result' in ours) ||
       /before the year 1/.test(ours.failed ?? '') ||
       areEqualBut(java, ours, (part) => (/^(?:0\d|1[0-5])\d\d-/.test(String(part)) ? '' : part)),
+  },
+  {
+    row: "TimestampConverter meets Debezium's `MicroTimestamp`",
+    explains: ({ className, config, data }, java) =>
+      /TimestampConverter/.test(className) && !('unix.precision' in config) && /MicroTimestamp/.test(textOf(data)) && 'result' in java,
   },
   {
     row: 'A time with digits beyond milliseconds',
