@@ -102,7 +102,7 @@ export class Statements {
     if (typeof definition === 'string')
       return reportGap(this.#session, this.#snapshots.stale, GAPS.columns, { event, tables: [name], detail: definition });
     const table = await this.#relations.captured(definition);
-    events.addTruncate(records, table, table.name, events.source(definition.database, definition.name, origin));
+    events.addTruncate(records, table, events.source(definition.database, definition.name, origin));
   }
 
   #checkRename({ name, from }: StatementChange & { kind: 'rename' }): void {

@@ -3,7 +3,7 @@ import type { Context, Schema, SourceRecord, Struct } from 'flotilla/connect';
 import { type BinaryForm, binaryForm } from '../common/debezium/binary.ts';
 import type { Int64 } from '../common/debezium/codec.ts';
 import { VERSION } from '../common/debezium/envelope.ts';
-import { dotted, type TableName } from '../common/debezium/filters.ts';
+import type { TableName } from '../common/debezium/filters.ts';
 import { Records, type RecordTime } from '../common/debezium/records.ts';
 import type { Config } from './config.ts';
 import { MESSAGE_KEY, messageSchema } from './envelope.ts';
@@ -67,7 +67,7 @@ export class Events extends Records {
   }
 
   truncate(records: SourceRecord[], table: Table, lsn: Int64, transaction: Transaction): void {
-    this.addTruncate(records, table, dotted(table.description), this.source(table.description, transaction, lsn));
+    this.addTruncate(records, table, this.source(table.description, transaction, lsn));
   }
 
   message(prefix: string, content: Buffer, lsn: Int64, transaction: Transaction): SourceRecord {

@@ -4,8 +4,6 @@ import type { Context, Header, Schema, SourceRecord, Struct, Value } from 'floti
 import { HEARTBEAT, HEARTBEAT_KEY } from './envelope.ts';
 import type { RecordConfig } from './keys.ts';
 
-export const TRUNCATE_ADVICE = 'A resync of the table deletes the rows from its copies.';
-
 /** One instant in three units: milliseconds, microseconds and nanoseconds since 1970. */
 export interface RecordTime {
   readonly ms: number;
@@ -43,8 +41,8 @@ export interface RowTable<Row> extends RecordTopic {
 
 /** The settings that determine a Debezium connector's topics, schemas and records. */
 type Config = RecordConfig & { readonly 'skip.messages.without.change'?: boolean };
-/** The parts of a task's context that are needed to build records, and to report changes that could not become records. */
-type RecordContext = Pick<Context<Config>, 'config' | 'clock' | 'reportLoss'>;
+/** The parts of a task's context that are needed to build records. */
+type RecordContext = Pick<Context<Config>, 'config' | 'clock'>;
 
 /**
  * Builds records as the configuration asks, with tombstones, skipped operations and headers. Their time is that of the last
@@ -121,20 +119,15 @@ export class Records {
     if (!this.#skipped.has('c')) records.push(this.#record(table, key, 'c', null, table.row(after), source, headersOf('oldkey', oldKey)));
   }
 
-  /** Adds the record for a TRUNCATE of the table `name`, or counts that there is none. The caller marks the table as stale. */
-  addTruncate(records: SourceRecord[], table: RecordTopic, name: string, source: Struct): void {
-    if (this.#skipped.has('t')) this.#ignoreTruncate(name);
-    else records.push(this.#record(table, null, 't', null, null, source));
+  /** Adds the record for a TRUNCATE of a table, unless those are skipped. The caller marks the table as stale. */
+  addTruncate(records: SourceRecord[], table: RecordTopic, source: Struct): void {
+    if (!this.#skipped.has('t')) records.push(this.#record(table, null, 't', null, null, source));
   }
 
   heartbeat(): SourceRecord {
     const { 'topic.prefix': serverName, 'topic.heartbeat.prefix': prefix, 'topic.delimiter': delimiter } = this.#config;
     const topic = this.#config['topic.heartbeat.name'] || `${prefix}${delimiter}${serverName}`;
     return { topic, keySchema: HEARTBEAT_KEY, key: { serverName }, valueSchema: HEARTBEAT, value: { ts_ms: this.#now.ms } };
-  }
-
-  #ignoreTruncate(name: string): void {
-    this.#context.reportLoss({ kind: 'ignored', place: name, cause: 'A TRUNCATE gave no record.', remedy: TRUNCATE_ADVICE });
   }
 
   #delete<Row>(records: SourceRecord[], table: RowTable<Row>, key: Value, before: Row, source: Struct, headers: readonly Header[]): void {

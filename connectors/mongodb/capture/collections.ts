@@ -6,7 +6,7 @@ import { namespaceOf, type WatchOptions } from './watch.ts';
 
 /** The `operationType` of each event that removes documents without events of their own. */
 export const REMOVALS: ReadonlySet<unknown> = new Set(['drop', 'rename', 'dropDatabase']);
-export const REMOVAL_CAUSE = 'A collection was dropped, renamed or replaced. Its documents got no events for that, so a copy differs now.';
+const REMOVAL_CAUSE = 'A collection was dropped, renamed or replaced. Its documents got no events for that, so a copy differs now.';
 
 const nameOf = (database: unknown, collection: unknown) => [database, collection].filter(Boolean).join('.');
 

@@ -4,7 +4,6 @@ import type { IncrementalSnapshots } from '../../common/debezium/incremental/sna
 import { isPageOf, PagedOffset, parsePage } from '../../common/debezium/paged-offset.ts';
 import type { OffsetChange } from '../../common/debezium/resync/stale-tables.ts';
 import type { DocumentFields } from '../bson.ts';
-import { REMOVAL_CAUSE } from '../capture/collections.ts';
 import { namespaceOf } from '../capture/watch.ts';
 import type { Config } from './settings.ts';
 
@@ -35,7 +34,6 @@ export function collectionsOffsetProblem(offset: Struct): string | undefined {
  * "page": N}`. After a gap in the stream, only that list shows which collections have disappeared.
  */
 export class StaleCollections {
-  readonly #context: SourceContext<Config>;
   readonly #namespaces: CapturedNamespaces;
   readonly #marks: StaleMarks;
   readonly #pages: PagedOffset<string>;
@@ -44,7 +42,6 @@ export class StaleCollections {
 
   /** `existing` are the captured collections at the task's start. */
   constructor(context: SourceContext<Config>, namespaces: CapturedNamespaces, marks: StaleMarks, existing: readonly string[]) {
-    this.#context = context;
     this.#namespaces = namespaces;
     this.#marks = marks;
     this.#pages = new PagedOffset(context, listPartition(context.config['topic.prefix']), isNamespace);
@@ -62,10 +59,8 @@ export class StaleCollections {
       if (type === 'drop' || type === 'rename') this.#remove(namespace, type === 'drop' ? 'It was dropped.' : 'It was renamed.');
       else if (!this.#known.has(namespace) && this.#remember(namespace) && this.#marks.isStale(namespace))
         this.#marks.markStale(namespace, 'It was dropped and created again.');
-      if (type === 'rename' && target !== undefined && this.#remember(target)) {
+      if (type === 'rename' && target !== undefined && this.#remember(target))
         this.#marks.markStale(target, 'Another collection was renamed to it, as $out does.');
-        this.#count(target);
-      }
     }
   }
 
@@ -110,17 +105,5 @@ export class StaleCollections {
     if (!this.#isTracked(namespace)) return;
     this.#forget(namespace);
     this.#marks.markDropped(namespace, reason);
-    this.#count(namespace);
-  }
-
-  /** A resync makes up for it, so health shows it only as a notice. */
-  #count(place: string): void {
-    this.#context.reportLoss({
-      kind: 'ignored',
-      unit: 'gap',
-      place,
-      cause: REMOVAL_CAUSE,
-      remedy: 'A resync of the collection repairs its copies.',
-    });
   }
 }

@@ -17,7 +17,7 @@ import { endedIn, lsnAfterVisibleCommits } from '../incremental/watermarks.ts';
 import type { Session } from '../session.ts';
 import { checkCompaction } from './compaction.ts';
 import { findDifference, findDifferenceOfEmpty, REPLACED } from './differences.ts';
-import type { StaleCause, TableFingerprint } from './fingerprint.ts';
+import type { TableFingerprint } from './fingerprint.ts';
 import type { CatalogReading, CurrentTable } from './reading.ts';
 import { type Baseline, Fingerprints } from './stored.ts';
 import { StreamObserver } from './stream-observer.ts';
@@ -87,7 +87,7 @@ export class StaleDetector {
   loseAll(reading: CatalogReading, reason: string): void {
     const current = Array.from(reading.captured.values(), ({ fingerprint }) => fingerprint);
     for (const { amendedBy: _, ...table } of [...this.fingerprints.tables.values(), ...current])
-      this.fingerprints.set({ ...table, cause: { reason, isCounted: true } });
+      this.fingerprints.set({ ...table, cause: { reason } });
     this.fingerprints.baseline = this.#baselineOf(reading);
     this.#pending = undefined;
   }
@@ -97,7 +97,7 @@ export class StaleDetector {
     const { context, topics } = this.#session;
     for (const { fingerprint } of reading.captured.values()) {
       const isWritten = await hasRecords(context, topics.topicOf(fingerprint));
-      if (isWritten) this.fingerprints.set({ ...fingerprint, cause: { reason: NO_OFFSET, isCounted: true } });
+      if (isWritten) this.fingerprints.set({ ...fingerprint, cause: { reason: NO_OFFSET } });
     }
   }
 
@@ -190,9 +190,7 @@ export class StaleDetector {
     const reason = stored?.cause?.reason ?? (isReturning ? REPLACED : this.#findReason(stored, current, compacted));
     const isUnrecorded = fingerprint.route === '' && (stored === undefined || stored.isUnrecorded) && (reason ?? JOINED) === JOINED;
     this.fingerprints.set(isUnrecorded ? { ...fingerprint, isUnrecorded } : fingerprint);
-    if (reason === undefined) return;
-    marks.markStale(name, reason);
-    if (reason !== JOINED) this.#count(name, { ...stored?.cause, reason });
+    if (reason !== undefined) marks.markStale(name, reason);
   }
 
   #findReason(stored: TableFingerprint | undefined, current: CurrentTable, compacted: ReadonlySet<number>): string | undefined {
@@ -221,28 +219,13 @@ export class StaleDetector {
   #settleVanished(stored: TableFingerprint, existing: ReadonlySet<string>, marks: StaleMarks): void {
     const name = dotted(stored);
     if (this.#isDropped(stored, existing)) {
-      const reason = 'It was dropped or renamed.';
       this.fingerprints.delete(name);
-      marks.markDropped(name, reason);
-      this.#count(name, { ...stored.cause, reason });
+      marks.markDropped(name, 'It was dropped or renamed.');
       return;
     }
     // Its topic is left alone. But remember that it has one, which will be outdated if the table is captured again.
     const cause = { reason: 'It was not captured for a while.', isUnlisted: true } as const;
     this.fingerprints.set({ schema: stored.schema, name: stored.name, oid: 0, columns: [], droppedColumns: 0, key: [], parts: [], cause });
-  }
-
-  /** Counts a statement that changed a table without records. It counts as ignored and not as lost, because it is often routine. */
-  #count(table: string, { reason, isCounted }: StaleCause): void {
-    if (isCounted) return;
-    this.#session.reportLoss({
-      kind: 'ignored',
-      unit: 'gap',
-      place: `the publication ${this.#session.config['publication.name']}`,
-      cause: 'A statement may have changed a table without a record.',
-      detail: `The table ${table} became stale. ${reason}`,
-      remedy: 'A resync of the table repairs its copies.',
-    });
   }
 
   #baselineOf({ snapshot, tables }: CatalogReading): Baseline {

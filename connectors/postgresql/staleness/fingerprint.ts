@@ -30,8 +30,6 @@ export type PartFingerprint = {
 /** Something that makes a table stale whatever the catalogs say, such as a TRUNCATE in the stream. */
 export type StaleCause = {
   readonly reason: string;
-  /** Set for a TRUNCATE or a gap in the stream, which are counted where they are found. */
-  readonly isCounted?: true;
   /** Set if the table is no longer captured. The cause applies when it is captured again. */
   readonly isUnlisted?: true;
 };

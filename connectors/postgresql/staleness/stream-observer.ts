@@ -58,7 +58,7 @@ export class StreamObserver {
 
   truncate(oid: number, txId: number | null): void {
     this.#lastDescribed = undefined;
-    this.contradict(oid, { reason: 'It was truncated.', isCounted: true }, txId);
+    this.contradict(oid, { reason: 'It was truncated.' }, txId);
   }
 
   /** Notes that the stream has shown a table to be stale. */

@@ -367,6 +367,21 @@ describe('a correction', () => {
   });
 });
 
+it("resyncs the tables of Debezium's unfinished snapshot after a takeover", async () => {
+  const { database, connect, cluster, create, setState, recordsOf } = await startResyncs();
+  await create();
+  await setState('in', 'STOPPED');
+  for (const table of ['a', 'b', 'ab']) database.create(table, 2);
+  const list = JSON.stringify([{ incremental_snapshot_collections_id: 'shop.b', incremental_snapshot_collections_surrogate_key: null }]);
+  const offset = { position: database.log.length, incremental_snapshot_collections: list };
+  await cluster.until(() => connect.ask((all, call) => all.alterOffsets('in', undefined, call)));
+  await connect.ask((all, call) => all.alterOffsets('in', [{ partition: { server: 'db' }, offset }], call));
+  await setState('in', 'RUNNING');
+  await cluster.clock.advance('20s');
+  expect(await connect.ask((all, call) => all.topics('in', call))).toEqual(['db.b']);
+  expect(await recordsOf('db.b')).toHaveLength(2);
+});
+
 describe('an automatic resync', () => {
   it('repairs a table that is dropped and comes back, and leaves the copies of a dropped one to a command', async () => {
     const { database, cluster, create, caughtUp, resync, findings, recordsOf, rowsIn } = await startResyncs();

@@ -7,7 +7,7 @@ import { startResyncs, UNWRAP } from './resync-scene.ts';
 
 const CENTURY = '3153600000000';
 const KEPT = { 'retention.ms': CENTURY, 'retention.bytes': '-1', 'delete.retention.ms': CENTURY };
-const COMPACTED = { ...KEPT, 'cleanup.policy': 'compact' };
+const COMPACTED = { 'cleanup.policy': 'compact', 'retention.ms': CENTURY, 'delete.retention.ms': CENTURY };
 
 /** One transform, after the unwrapping of rows if `unwraps` is set. */
 function transform(type: string, keys: Record<string, string>, unwraps = false) {
@@ -24,7 +24,7 @@ async function startTables(tables: Record<string, KeyKind> = { a: 'narrow' }) {
   const upgrade = async (topic: string, meanwhile?: () => Promise<unknown>) => {
     await scene.setState('in', 'STOPPED');
     await scene.cluster.clock.advance('2s');
-    await scene.client.admin.alterTopicConfigs(topic, { remove: Object.keys(COMPACTED) });
+    await scene.client.admin.alterTopicConfigs(topic, { remove: Object.keys({ ...KEPT, ...COMPACTED }) });
     await meanwhile?.();
     await scene.setState('in', 'RUNNING');
     await scene.cluster.clock.advance('10s');
@@ -119,6 +119,24 @@ describe("a table's existing topic", () => {
       await cluster.clock.advance('45s');
       expect([await configsOf('routed'), await rowsIn('routed')]).toEqual([COMPACTED, truthOf('a')]);
     }
+  });
+
+  it('stays compacted if its user compacts it, although the keys may clash', async () => {
+    const { database, client, cluster, create, caughtUp, configsOf } = await startTables({ a: 'narrow', b: 'narrow' });
+    await create(rename('db.[ab]'));
+    await caughtUp();
+    await client.admin.alterTopicConfigs('routed', { set: { 'cleanup.policy': 'compact' } });
+    database.put('a', 1, 1);
+    await cluster.clock.advance('40s');
+    expect(await configsOf('routed')).toMatchObject({ 'cleanup.policy': 'compact' });
+  });
+
+  it('keeps every record if it has grown, and so cannot be compacted', async () => {
+    const { client, create, caughtUp, upgrade, configsOf } = await startTables();
+    await create();
+    await caughtUp();
+    await upgrade('db.a', () => client.admin.createPartitions('db.a', 2));
+    expect(await configsOf('db.a')).toEqual(KEPT);
   });
 
   it('takes the records of a table that has lost its key', async () => {

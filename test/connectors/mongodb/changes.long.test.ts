@@ -123,8 +123,8 @@ it.each(['initial', 'when_needed'])('with %s, an offset of another history is co
   await losses('lost records in 1 gap');
 });
 
-it('only a captured collection that is dropped or replaced is counted', async () => {
-  const { database, rows, create, has, losses } = await setUp();
+it('only a captured collection that is dropped or replaced is resynced', async () => {
+  const { database, rows, create, has, losses, until, connect } = await setUp();
   await rows.insertOne({ _id: 1 });
   // The server cannot be trusted with this pattern, so the connector filters by itself.
   await create({ 'collection.exclude.list': '.*\\.\\p{Alpha}mp' });
@@ -136,7 +136,8 @@ it('only a captured collection that is dropped or replaced is counted', async ()
   await losses();
   await database.collection('tmp').insertOne({});
   await database.collection('tmp').rename('rows', { dropTarget: true });
-  await losses(/ignored.*1 gap/);
+  await until(async () => expect((await connect.status('c')).stale?.count).toBe(0));
+  await losses();
 });
 
 it('a skipped large document is counted, and a missing image is a warning', async () => {

@@ -30,7 +30,7 @@ export async function setUpResyncs(server: PostgresqlServer, statements: string,
       const offsets = await connect.offsets(NAME);
       expect(horizonIn(offsets)).toBeGreaterThan(Number(now?.id));
       expect(horizonIn(offsets)).not.toBe(earlier);
-      expect(JSON.stringify(offsets), 'a cause that waits for the stream').not.toContain('isCounted');
+      expect(JSON.stringify(offsets), 'a cause that waits for the stream').not.toMatch(/"cause":\{(?![^}]*isUnlisted)/);
     });
   };
   return {

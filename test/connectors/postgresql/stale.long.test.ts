@@ -140,7 +140,7 @@ test('the automatic resync repairs each kind of change, although the worker is k
   await expectEqual(...STALE.map(nameOf));
 });
 
-test('a statement is counted, and health is degraded until the resync', async () => {
+test('health is degraded until the resync, and counts no loss', async () => {
   const { cluster, startHeld, sql, resync, expectEqual } = await setUpResyncs(server, TABLE);
   await startHeld();
   await sql('ALTER TABLE t RENAME n TO m');
@@ -150,7 +150,7 @@ test('a statement is counted, and health is degraded until the resync', async ()
   );
   await resync({ tables: ['public.t'] });
   await expectEqual('t');
-  await untilLosses(cluster, /ignored/);
+  await untilLosses(cluster);
 });
 
 describe('with a filtered publication and the automatic resync', () => {

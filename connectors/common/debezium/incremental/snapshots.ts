@@ -73,11 +73,6 @@ export class IncrementalSnapshots<Value, Change> implements Disposable {
     this.#resyncs = new Resyncs({ context, database, queue: this.#queue, endScan: () => this.#endScan(), wake: () => this.wake() });
     this.#taken = this.#stored;
     this.#channels = new SignalChannels(context, stored?.signalTopic, () => this.wake());
-    if (context.offset({ server })?.['incremental_snapshot_collections'] !== undefined)
-      context.warn(
-        'debezium snapshot',
-        "Debezium's offset has an unfinished incremental snapshot, which does not continue. Send its signal again.",
-      );
     // Clear this warning, which an earlier attempt of the task may have set.
     context.warn('snapshot waits', undefined);
     this.#report();

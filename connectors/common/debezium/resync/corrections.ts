@@ -30,6 +30,21 @@ export function wroteNullDefaults(config: { readonly 'nullable.defaults.enabled'
   return config['nullable.defaults.enabled']?.toLowerCase() !== 'false';
 }
 
+/** The correction for a takeover from Debezium in the middle of an incremental snapshot, whose progress only Debezium can continue. */
+export function unfinishedSnapshot(context: Context, listTables: () => Promise<readonly string[]>): Correction {
+  return {
+    revision: 1,
+    reason: 'Debezium had not finished its incremental snapshot.',
+    async affectedTables() {
+      // Debezium's releases have written this list as names with commas, and as JSON.
+      const list = context.offset({ server: context.config['topic.prefix'] })?.['incremental_snapshot_collections'];
+      if (typeof list !== 'string') return [];
+      const ids = list.split(/[",]/);
+      return (await listTables()).filter((table) => ids.some((id) => id === table || id.endsWith(`.${table}`)));
+    },
+  };
+}
+
 const partitionOf = (server: string) => ({ server, records: 'revision' });
 
 export function isRevisionPartition(partition: Struct, server: string): boolean {

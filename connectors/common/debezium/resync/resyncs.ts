@@ -16,7 +16,7 @@ import type { SignalConfig } from '../incremental/keys.ts';
 import type { SnapshotQueue } from '../incremental/queue.ts';
 import { NO_KEY_FOR_RESYNC, NOT_CAPTURED, type SnapshotDatabase } from '../incremental/reader.ts';
 import { type SignalAction, tablesMatching, unmatchedOf } from '../incremental/signals.ts';
-import { applyCorrections } from './corrections.ts';
+import { applyCorrections, unfinishedSnapshot } from './corrections.ts';
 import { findDeleteStyle, requireDistinctWriters } from './deletes.ts';
 import { type OffsetChange, StaleTables } from './stale-tables.ts';
 import { type SweepOutcome, sweepTopic } from './sweep.ts';
@@ -125,7 +125,8 @@ export class Resyncs implements Disposable {
   async prepare(): Promise<void> {
     const { context, database } = this.#options;
     if (!this.#hasCorrected) {
-      const offsets = await applyCorrections(context, database.corrections ?? [], (table, cause) => this.mark(table, cause, false));
+      const corrections = [...(database.corrections ?? []), unfinishedSnapshot(context, () => database.tables())];
+      const offsets = await applyCorrections(context, corrections, (table, cause) => this.mark(table, cause, false));
       this.#unstored.push(...offsets);
       this.#hasCorrected = true;
     }

@@ -7,19 +7,23 @@ export type TableRetention = 'compact' | 'keep';
 /** Stands for "no limit". Unlike -1, no user sets it, so as `retention.ms` it also marks a policy that a source has chosen. */
 const CENTURY_MS = '3153600000000';
 const POLICY = 'cleanup.policy';
-const UNLIMITED = { 'retention.ms': CENTURY_MS, 'retention.bytes': '-1' };
+const POLICY_KEYS = [POLICY, 'retention.ms', 'retention.bytes'];
+/** A user who changes one key of either policy gets neither, and so the source leaves the topic alone. */
+const POLICIES: Readonly<Record<TableRetention, RawConfig>> = {
+  compact: { [POLICY]: 'compact', 'retention.ms': CENTURY_MS },
+  keep: { 'retention.ms': CENTURY_MS, 'retention.bytes': '-1' },
+};
 /** A reader that has been away for any time still gets each delete. */
 const TOMBSTONES = { 'delete.retention.ms': CENTURY_MS };
 
 /** Whether a topic's own settings have a policy that a source has chosen. */
 export function isChosenBySource(configs: RawConfig): boolean {
-  const isUnlimited = Object.entries(UNLIMITED).every(([key, value]) => configs[key] === value);
-  return isUnlimited && (configs[POLICY] ?? 'compact') === 'compact';
+  return Object.values(POLICIES).some((policy) => POLICY_KEYS.every((key) => configs[key] === policy[key]));
 }
 
 /** Whether a topic's own settings say nothing about which records it keeps. */
 export function hasNoPolicy(configs: RawConfig): boolean {
-  return [POLICY, ...Object.keys(UNLIMITED)].every((key) => configs[key] === undefined);
+  return POLICY_KEYS.every((key) => configs[key] === undefined);
 }
 
 /** Whether a topic's own settings keep each row's last record. */
@@ -37,9 +41,9 @@ export function isCompacted(configs: RawConfig): boolean {
  */
 export function withTableRetention(configs: RawConfig, retention: TableRetention | undefined): RawConfig {
   if (!hasNoPolicy(configs) && !isChosenBySource(configs)) return isCompacted(configs) ? { ...TOMBSTONES, ...configs } : configs;
-  const { [POLICY]: _, ...others } = configs;
-  const kept = { ...TOMBSTONES, ...others, ...UNLIMITED };
-  const wantsCompaction = retention === undefined ? isCompacted(configs) : retention === 'compact';
+  const others = Object.entries(configs).filter(([key]) => !POLICY_KEYS.includes(key));
+  const wanted = retention ?? (isCompacted(configs) ? 'compact' : 'keep');
   // A broker refuses to compact a tiered topic.
-  return wantsCompaction && configs['remote.storage.enable'] !== 'true' ? { ...kept, [POLICY]: 'compact' } : kept;
+  const policy = POLICIES[configs['remote.storage.enable'] === 'true' ? 'keep' : wanted];
+  return { ...TOMBSTONES, ...Object.fromEntries(others), ...policy };
 }

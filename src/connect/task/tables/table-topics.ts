@@ -26,6 +26,8 @@ export class TableTopics {
   readonly #turn = new Semaphore(1);
   /** The topics that other connectors write too. */
   readonly #shared = new Set<string>();
+  /** The topics that the brokers have refused to compact, because they are tiered or have gained partitions. */
+  readonly #uncompactable = new Set<string>();
   /** Whether the source has asked for a review, which shows that it resyncs a table whose topic has lost rows. */
   #isReviewed = false;
 
@@ -115,7 +117,7 @@ export class TableTopics {
 
   /** Returns undefined if no record has shown it yet. */
   #retentionOf(topic: string, { sources, hasRows, hasChanges, namesTables }: TableTopic): TableRetention | undefined {
-    if (hasChanges) return 'keep';
+    if (hasChanges || this.#uncompactable.has(topic)) return 'keep';
     if (!hasRows) return undefined;
     const mayClash = !namesTables && (sources.size > 1 || this.#shared.has(topic));
     return mayClash ? 'keep' : 'compact';
@@ -146,9 +148,10 @@ export class TableTopics {
       await client.admin.alterTopicConfigs(topic, { set: wanted, remove }, { signal });
     } catch (error) {
       if (endsCompaction || isOutage(error) || signal.aborted || !(error instanceof FlotillaError)) throw error;
-      // The brokers refuse to compact a topic that their default has tiered.
-      if (error.code === 'INVALID_CONFIG' && isCompacted(wanted) && !isCompacted(configs))
+      if (error.code === 'INVALID_CONFIG' && isCompacted(wanted) && !isCompacted(configs)) {
+        this.#uncompactable.add(topic);
         return this.#change(found, withTableRetention(configs, 'keep'));
+      }
       warn(`retention ${topic}`, `The topic ${topic} holds a table, but its retention cannot be lifted. ${sentenceOf(error)}`);
       return configs;
     }
