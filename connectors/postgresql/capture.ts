@@ -14,6 +14,7 @@ import { failoverWarning } from './failover.ts';
 import { buildFilters, tableListsOf } from './filters.ts';
 import { readHistory } from './history.ts';
 import { SnapshotTables } from './incremental/tables.ts';
+import { findUnreadKeyless } from './keyless.ts';
 import { GAP, PositionLost, reportLostChanges, START_OVER, withAdvice } from './lost-position.ts';
 import { type Position, parseOffset, type TableCoverage } from './position.ts';
 import { narrowPublication, preparePublication } from './publication/prepare.ts';
@@ -115,14 +116,16 @@ async function* captureFromOffset(
   }
   if (hasGap) detector.loseAll(reading, GAP);
   else if (stored === undefined) await detector.loseWritten(reading);
-  const from = position === undefined || config['snapshot.mode'] === 'always' ? (position?.snapshotFrom ?? 0) : position.snapshotFrom;
+  const unread = findUnreadKeyless(session, reading, detector.fingerprints.tables).find(({ route }) => route !== '');
+  const from =
+    position === undefined || config['snapshot.mode'] === 'always' ? (position?.snapshotFrom ?? 0) : (position.snapshotFrom ?? unread?.oid);
   const isSnapshotDue = takesSnapshots(config) && from !== undefined;
   if (isSnapshotDue) {
     const read = [...reading.captured.values()].filter(({ fingerprint }) => fingerprint.oid >= from && filters.snapshot(fingerprint));
     detector.expectSnapshot(read, session.snapshots);
   }
   await session.watch.check(reading);
-  const next = isSnapshotDue ? yield* snapshot(session, slot, position) : position;
+  const next = isSnapshotDue ? yield* snapshot(session, slot, position, from) : position;
   yield* streamChanges(session, { ...(next ?? { commit: slot?.confirmed ?? (await createSlot(session)) }), snapshotFrom: undefined });
 }
 
@@ -159,17 +162,17 @@ function coverageOf({ config }: Session, { origin }: Position, before: Publicati
   return { newestEntry, lists: origin?.lists ?? [], late: origin?.late ?? [] };
 }
 
-/** Takes a snapshot, and returns its position. `earlier` is the position that the topics already reflect, if any. */
-async function* snapshot(session: StreamSession, slot: Slot | undefined, earlier: Position | undefined) {
+/** Takes a snapshot of the tables from the OID `from` on, and returns its position. `earlier` is the position that the topics already reflect, if any. */
+async function* snapshot(session: StreamSession, slot: Slot | undefined, earlier: Position | undefined, from: number) {
   const { context, config, isViaRoot, origin } = session;
-  const from = earlier?.snapshotFrom ?? 0;
   await context.sleep(config['snapshot.delay.ms']);
   using reader = await Connection.open(context);
   const lsn = await createSlot(session, reader, slot !== undefined);
   // If the topics already have rows, first stream the changes up to the new snapshot. Otherwise a row that was deleted in between would
   // stay in its topic.
   if (earlier !== undefined) yield* streamChanges(session, { ...earlier, snapshotFrom: from }, lsn);
-  yield* readSnapshot(session, { reader, lsn, from, isViaRoot, origin, fingerprints: session.detector.fingerprints });
+  const isResumed = earlier?.snapshotFrom !== undefined;
+  yield* readSnapshot(session, { reader, lsn, from, isResumed, isViaRoot, origin, fingerprints: session.detector.fingerprints });
   reader.close();
   await context.sleep(config['streaming.delay.ms']);
   return { commit: lsn };

@@ -5,7 +5,9 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { OutageError } from 'flotilla/connect';
+import { dotted } from '../common/debezium/filters.ts';
 import { failoverWarning } from './failover.ts';
+import { findUnreadKeyless } from './keyless.ts';
 import { PUBLICATION_FINDINGS, publicationFindings } from './publication/findings.ts';
 import { setFullIdentities } from './publication/identity.ts';
 import { routeOf } from './publication/publication.ts';
@@ -20,6 +22,8 @@ const INTERVAL_MS = 10_000;
 const PAUSE = { factor: 50, maxMs: 60_000 };
 /** The shorter pause before a check that the detector has asked for. It bounds the cost of a table that is truncated all the time. */
 const REQUESTED_PAUSE_FACTOR = 4;
+/** How long a new table without a key is left alone, because a migration may be about to give it one. */
+const KEYLESS_GRACE_MS = 5_000;
 
 /** Periodically reads the catalogs, checks the publication, and passes the reading to the stale detector. */
 export class CatalogMonitor {
@@ -30,6 +34,8 @@ export class CatalogMonitor {
   #dueMs = -Infinity;
   #earliestMs = -Infinity;
   #hasTimer = false;
+  /** When to start again for each new table without a key, by its OID. It is never, for one that the run's start could not publish. */
+  readonly #restartMs = new Map<number, number>();
 
   constructor(session: Session, detector: StaleDetector) {
     this.#session = session;
@@ -61,7 +67,7 @@ export class CatalogMonitor {
   /**
    * Checks the catalogs, and schedules the next check.
    * @param given A reading that has just been taken. Default: a new one.
-   * @throws PositionLost if the publication is gone; ConnectorError if the copies of a table cannot stay right
+   * @throws PositionLost if the publication is gone; ConnectorError if the copies of a table cannot stay right; OutageError to start again
    */
   async check(given?: CatalogReading): Promise<void> {
     const { context, sql, config } = this.#session;
@@ -75,6 +81,7 @@ export class CatalogMonitor {
       this.#show(reading);
       this.#seen = isMended ? [publication, tables] : undefined;
     }
+    this.#restartForKeyless(reading, given === undefined ? startMs + KEYLESS_GRACE_MS : Infinity);
     context.warn('failover', await failoverWarning(this.#session, await findSlot(sql, config)));
     const tookMs = context.clock.monotonicMs() - startMs;
     await this.#detector.compare(reading);
@@ -92,6 +99,21 @@ export class CatalogMonitor {
     } catch (error) {
       if (error instanceof OutageError) return false;
       throw error;
+    }
+  }
+
+  /**
+   * Makes the task start again if a new table has no key. No resync can read such a table, but a start publishes it and takes its snapshot.
+   * @param restartMs When to do that for a table that is new in this reading.
+   */
+  #restartForKeyless(reading: CatalogReading, restartMs: number): void {
+    const { config, context } = this.#session;
+    if (config['publication.autocreate.mode'] !== 'filtered') return;
+    for (const table of findUnreadKeyless(this.#session, reading, this.#detector.fingerprints.tables)) {
+      const dueMs = this.#restartMs.get(table.oid) ?? restartMs;
+      this.#restartMs.set(table.oid, dueMs);
+      if (table.route === '' && dueMs <= context.clock.monotonicMs())
+        throw new OutageError(`The new table ${dotted(table)} has no key, so the task starts again to read it.`);
     }
   }
 

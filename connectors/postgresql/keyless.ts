@@ -6,6 +6,9 @@ import type { Problem } from 'flotilla/connect';
 import { dotted } from '../common/debezium/filters.ts';
 import { formatNames } from '../common/names.ts';
 import { type Database, keyQuery, type ListedTable } from './catalog.ts';
+import { takesSnapshots } from './config.ts';
+import type { TableFingerprint } from './staleness/fingerprint.ts';
+import type { CatalogReading } from './staleness/reading.ts';
 
 const ADVICE = 'Add a primary key, or name unique columns in message.key.columns.';
 
@@ -23,4 +26,21 @@ export async function checkKeys({ sql, config, filters }: Database, tables: read
   const fact = `The records of ${formatNames(keyless.map(dotted))} have no key, so most copies can only append rows. No resync can repair them, so a TRUNCATE or a migration stops the connector.`;
   const repeats = config['snapshot.mode'] === 'always' ? ' Each snapshot appends all rows again.' : '';
   return [{ key: 'message.key.columns', message: `${fact}${repeats} ${ADVICE}` }];
+}
+
+/**
+ * Returns the tables without a key that have joined the capture and have no record yet, in the order of their OIDs. Only an initial
+ * snapshot can read those. It reads every table from an OID on, so this leaves out those below a table whose rows it would double.
+ * @param stored The fingerprints of the tables, by name.
+ */
+export function findUnreadKeyless(
+  { config, filters }: Database,
+  { captured }: CatalogReading,
+  stored: ReadonlyMap<string, TableFingerprint>,
+): TableFingerprint[] {
+  if (!takesSnapshots(config)) return [];
+  const tables = Array.from(captured.values(), ({ fingerprint }) => fingerprint);
+  const keyless = tables.filter((table) => table.key.length === 0 && filters.snapshot(table));
+  const hasRecords = (table: TableFingerprint) => stored.has(dotted(table)) && !stored.get(dotted(table))?.isUnrecorded;
+  return keyless.slice(keyless.findLastIndex(hasRecords) + 1);
 }

@@ -20,6 +20,8 @@ export interface Snapshot {
   readonly lsn: Int64;
   /** The OID of the first table to read. Tables with lower OIDs have been read already. */
   readonly from: number;
+  /** Whether an earlier snapshot was interrupted at that table. */
+  readonly isResumed?: boolean;
   /** True if the rows of partitions are reported under the name of their partitioned table. */
   readonly isViaRoot: boolean;
   /** The timeline, publication and captured tables to store in the offsets. Undefined for a snapshot without a replication slot. */
@@ -41,7 +43,7 @@ export async function* readSnapshot(session: Session, snapshot: Snapshot): Async
   if (config['snapshot.locking.mode'] === 'shared') for (const table of tables) await lock(reader, table);
   log.info('postgresql.snapshot-started', { tables: tables.length });
   const begun = tables.find(({ oid }) => oid === from);
-  if (begun !== undefined) session.warn('snapshot repeats', repeatsOf(dotted(begun)));
+  if (snapshot.isResumed && begun !== undefined) session.warn('snapshot repeats', repeatsOf(dotted(begun)));
   const [state] = await reader.query<{ id: string }>('begin the snapshot', 'SELECT pg_snapshot_xmax(pg_current_snapshot())::xid AS id');
   const transaction = { id: Number(state?.id), time: events.readClock(), previous: null };
   const marks = new SnapshotMarks((table: Table, row: TextRow, mark) =>

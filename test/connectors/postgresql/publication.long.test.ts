@@ -154,13 +154,25 @@ describe("the application's UPDATE", () => {
     expect(await slot()).toBeUndefined();
   });
 
-  test('is not broken by a new table without a key that the lists match, which stops the task', async () => {
+  test('is not broken by a new table without a key that the lists match, whose rows each arrive once', async () => {
+    const { start, sql, changes, shows } = await setUp(server, TABLE);
+    await start(FILTERED);
+    await sql(`${UPDATED} INSERT INTO t VALUES (2)`);
+    await changes('log', 1);
+    await sql('UPDATE log SET id = 3; INSERT INTO t VALUES (3)');
+    expect([brief(await changes('t', 3)), brief(await changes('log'))]).toEqual([
+      ['r:1', 'c:2', 'c:3'],
+      ['r:2', 'u:3'],
+    ]);
+    await shows();
+  });
+
+  test('is not broken by a new table that cannot be published, which stops the task', async () => {
     const { start, sql, failure } = await setUp(server, TABLE);
     await start(FILTERED);
-    await sql(UPDATED);
+    await sql(`${UPDATED} ALTER TABLE log REPLICA IDENTITY NOTHING`);
     expect(await failure()).toMatch(/public.log.*has no key/);
     await sql('UPDATE log SET id = 3');
-    expect(await sql(PUBLISHED)).toEqual([{ tablename: 't' }]);
   });
 });
 
