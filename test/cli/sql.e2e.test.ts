@@ -64,7 +64,6 @@ test.runIf(process.platform === 'linux')('on a terminal, the shell completes, sh
   await after('SELECT * FROM ord\t', /FROM orders$/);
   await after('\rWHERE CUS\t', /-> WHERE CUSTOMER$/);
   await after(" = 'bob' LIMIT 5;\r", /CUSTOMER +TOTAL\nbob +2\n1 row\.\nsql>$/);
-  await after("SET 'auto.offset.reset' = 'earliest';\r", /';\nsql>$/);
   await after('SELECT customer, COUNT(*) AS n FROM orders GROUP BY customer EMIT CHANGES;\r', /N\nada +1\nbob +1\n2 rows\. Ctrl-C/);
   await run(['produce', 'orders'], '{"customer":"ada","total":1}\n');
   await after('', /N\nada +2\nbob +1\n2 rows\. Ctrl-C/);

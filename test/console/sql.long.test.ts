@@ -134,10 +134,7 @@ test("a table's rows change in place, and Stop and leaving the page end the quer
   for (const key of ['tea', MARKUP, 'cocoa']) await send(key, '1');
   await using tab = await openPage();
   const { user } = tab;
-  await user.run('SELECT * FROM prices EMIT CHANGES;', 'running');
-  await user.sees('To see earlier rows too');
-  await user.field('From the beginning').check();
-  await user.press('Run');
+  await user.run("SET 'flotilla.sql.on.error' = 'skip'; SELECT * FROM prices EMIT CHANGES;", 'running');
   await expect.poll(user.rows).toEqual(['tea 1.00', `${MARKUP} 1.00`, 'cocoa 1.00']);
   await user.follow('Queries');
   await send('tea', '12345678901234567890.10');
@@ -177,8 +174,7 @@ test('it keeps a bounded number of rows, and draws lines over time', async () =>
   await tab.check('sql-download-dark');
   const { name, text } = await user.save('CSV');
   expect([name, text.trim().split('\r\n').length]).toEqual(['result-partial.csv', 10_001]);
-  await user.run("SET 'auto.offset.reset' = 'earliest'; SELECT n FROM readings EMIT CHANGES;", 'running');
-  expect(await user.field('From the beginning').isChecked()).toBe(true);
+  await user.run('SELECT n FROM readings EMIT CHANGES;', 'running');
   await user.sees('the newest 10,000 of 12,000 rows');
   expect((await user.rows())[0]).toBe('11999');
   await user.run(
@@ -235,11 +231,10 @@ test('a user follows a persistent query in the graph, and pauses, resumes and te
   writeFileSync(dev.directory.join('lines.txt'), '{"level": "error"}\nno JSON\n{"level": "info"}\n');
   await using tab = await openPage();
   const { user, page } = tab;
-  await user.field('From the beginning').check();
   await user.run(`CREATE STREAM logs (level STRING) ${json('logs')};
 CREATE SOURCE CONNECTOR \`log-file\` WITH ('connector.class' = 'file-source', 'file' = 'lines.txt', 'topic' = 'logs',
   'value.converter' = 'org.apache.kafka.connect.storage.StringConverter');
-CREATE TABLE levels AS SELECT level, COUNT(*) AS n FROM logs GROUP BY level;`);
+CREATE TABLE levels WITH (ON_ERROR = 'SKIP') AS SELECT level, COUNT(*) AS n FROM logs GROUP BY level;`);
   await user.follow('Graph');
   await expect
     .poll(() => user.field('The flow from log-file').getByRole('link').allInnerTexts())
@@ -310,7 +305,7 @@ test("with logins and behind a proxy, the page has the user's rights, and says w
   await expect.poll(user.rows).toEqual([expect.stringMatching(/1$/)]);
   expect(await user.field('Topics').getByRole('button').allInnerTexts()).toEqual(['rows']);
   await user.run('SELECT n FROM salaries;', 'failed');
-  await user.run('SELECT n FROM `rows` EMIT CHANGES;', 'running');
+  await user.run("SET 'auto.offset.reset' = 'latest'; SELECT n FROM `rows` EMIT CHANGES;", 'running');
   await user.sees('Waiting for rows');
   await cluster.client.producer().send('rows', { value: '{"n": 2}' });
   await expect.poll(user.rows).toEqual(['2']);

@@ -147,6 +147,11 @@ test('somebody writes a record that the query cannot read, and later another', a
   for (const value of ['not JSON', '{"amount": "a lot"}']) {
     const { partition, offset } = await producer.send('shop.public.orders', { key: '1000000', value });
     const place = `shop.public.orders, partition ${partition}, offset ${offset.toLocaleString('en-US')}`;
+    if (value === 'not JSON') {
+      await expectShown('stopped-query', new RegExp(`^Query CMV_SALES\\S* .*failed.*${place}`));
+      const [id] = /CMV_SALES\w*/.exec((await findingsOn(operator)).join())!;
+      await sendJson('POST', `${shop.url}/ksql`, { ksql: `RESUME ${id} WITH (ON_ERROR = 'SKIP');` }, basic('alice', PASSWORD));
+    }
     await expectShown('bad-record', new RegExp(`^Query CMV_SALES\\S* .*skipped.*${place}`));
     await operator.follow(place);
     await operator.sees(value === 'not JSON' ? /^not JSON$/ : /^"a lot"$/);

@@ -19,13 +19,11 @@ import type { Outcome } from './runner.ts';
 const TONES = { running: 'info', done: 'good', stopped: 'plain', failed: 'bad' } as const;
 const MAX_CELL_CHARS = 200;
 
-export function OutcomeCard({ outcome, isFromBeginning }: { readonly outcome: Outcome; readonly isFromBeginning: boolean }) {
+export function OutcomeCard({ outcome }: { readonly outcome: Outcome }) {
   const { title, state, elapsedMs, rows, summary, warnings, entities, error } = outcome;
   const [view, setView] = useState('table');
   const hasRows = rows !== undefined && rows.shown.length > 0;
   const figures = [rows && sizeOf(rows), elapsedMs !== undefined && duration(Math.max(1, elapsedMs))].filter(Boolean).join(' · ');
-  const isWaiting = state === 'running' && rows?.kind !== 'pull';
-  const advice = isWaiting && !isFromBeginning ? 'To see earlier rows too, run it with "From the beginning".' : undefined;
   return h(
     'section',
     { class: 'card stack outcome' },
@@ -51,7 +49,7 @@ export function OutcomeCard({ outcome, isFromBeginning }: { readonly outcome: Ou
       h(Notice, { tone: 'warn' }, 'The query has more rows than the page keeps. Narrow it with WHERE.'),
     entities?.map(answerOf),
     hasRows && (view === 'chart' ? h(ResultChart, { rows }) : tableOf(rows)),
-    rows && !hasRows && !error && h(Empty, { title: state === 'running' ? 'Waiting for rows…' : 'No rows.' }, advice),
+    rows && !hasRows && !error && h(Empty, { title: state === 'running' ? 'Waiting for rows…' : 'No rows.' }),
   );
 }
 

@@ -16,7 +16,7 @@ import { Store } from '../frame/store.ts';
 import { execute, queryLines } from './calls.ts';
 import { Rows } from './rows.ts';
 
-export const OFFSET_RESET = 'auto.offset.reset';
+const OFFSET_RESET = 'auto.offset.reset';
 const MAX_OUTCOMES = 20;
 const MAX_TITLE_CHARS = 200;
 const REDRAW_MS = 150;

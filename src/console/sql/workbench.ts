@@ -4,13 +4,12 @@ import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
 import type { SqlCatalog } from '../../contracts/sql-http.ts';
 import { setParameters, useAddress } from '../frame/address.ts';
 import { useStore } from '../frame/store.ts';
-import { CheckField } from '../parts/fields.ts';
 import { count } from '../parts/format.ts';
 import { Badge, Button } from '../parts/layout.ts';
 import { Empty } from '../parts/states.ts';
 import type { Editor } from './editor.ts';
 import { OutcomeCard } from './outcome.ts';
-import { OFFSET_RESET, type Runner } from './runner.ts';
+import type { Runner } from './runner.ts';
 import { firstQuery } from './script.ts';
 import { Sources, userTopics } from './sources.ts';
 
@@ -40,34 +39,31 @@ export function Workbench({ editor, runner, catalog, waiting }: Props) {
     setParameters({ topic: undefined });
   }, [topic]);
   const { outcomes, progress } = runner;
-  const isFromBeginning = runner.settings.get(OFFSET_RESET)?.toLowerCase() === 'earliest';
   return h(
     'div',
     { class: 'workbench' },
     h(
       'div',
       { class: 'stack' },
-      h('section', { class: 'card editor-card' }, h('div', { ref: holder }), toolbar(editor, runner, isFromBeginning)),
+      h('section', { class: 'card editor-card' }, h('div', { ref: holder }), toolbar(editor, runner)),
       progress.total > 1 &&
         h('p', { class: 'muted' }, `Statement ${count(progress.begun)} of ${count(progress.total)}. The latest is first.`),
-      outcomes.map((outcome) => h(OutcomeCard, { key: outcome.id, outcome, isFromBeginning })),
+      outcomes.map((outcome) => h(OutcomeCard, { key: outcome.id, outcome })),
       outcomes.length === 0 && catalog && firstSteps(editor, catalog),
     ),
     catalog ? h(Sources, { catalog, onPick: (name) => editor.append(firstQuery(name)) }) : waiting,
   );
 }
 
-function toolbar(editor: Editor, runner: Runner, isFromBeginning: boolean) {
-  const settings = [...runner.settings].filter(([name]) => name !== OFFSET_RESET).map(([name, value]) => `${name} = ${value}`);
+function toolbar(editor: Editor, runner: Runner) {
+  const settings = [...runner.settings].map(([name, value]) => `${name} = ${value}`);
   const variables = [...runner.variables.keys()].map((name) => `\${${name}}`);
-  const onChange = (isOn: boolean) => runner.set(OFFSET_RESET, isOn ? 'earliest' : undefined);
   return h(
     'div',
     { class: 'row tools' },
     h(Button, { look: 'primary', onClick: () => editor.runSelected() }, 'Run'),
     h(Button, { onClick: () => editor.runAll() }, 'Run all'),
     h(Button, { disabled: !runner.isRunning, onClick: () => runner.stop() }, 'Stop'),
-    h(CheckField, { label: 'From the beginning', value: isFromBeginning, onChange }),
     [...settings, ...variables].map((text) => h(Badge, null, text)),
     h('small', { class: 'total wide-only' }, h('kbd', null, RUN_KEYS), ' runs the statement at the cursor'),
   );

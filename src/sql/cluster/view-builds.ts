@@ -67,6 +67,7 @@ export async function completeBuild(
  * Waits until the view of a CREATE statement is built, its query fails, or {@link BUILD_WAIT_MS} have passed. Returns the change with
  * the message for the user.
  * @throws SqlError if another statement has dropped the view, or has canceled or replaced its new query
+ * @throws FlotillaError QUERY_FAILED if the query has failed, so that a script does not go on without its view
  */
 export async function awaitBuild(parts: WaitDependencies, change: CatalogChange, signal: AbortSignal): Promise<CatalogChange> {
   const { catalogLog, persistent } = parts;
@@ -79,6 +80,8 @@ export async function awaitBuild(parts: WaitDependencies, change: CatalogChange,
   const query = current();
   if (query === undefined) throw new SqlError(`Another statement has ended the query ${change.queryId} before its view was built.`);
   if (query.build === undefined) return change;
+  if (persistent.stateOf(query) === 'ERROR')
+    throw new FlotillaError('QUERY_FAILED', `The view ${query.target} is stored, but not built. ${progressOf(parts, query)}`);
   const meanwhile = query.build === 'replacing' ? 'The old version answers until then.' : 'It cannot be read until then.';
   const message = `The view ${query.target} is not built yet. ${meanwhile} ${progressOf(parts, query)}`;
   return { ...change, message: `Started the query ${query.id}.`, warnings: [...(change.warnings ?? []), { message }] };

@@ -66,6 +66,15 @@ it("a table's record without a key stops a SOURCE TABLE, a view and a push query
       await cluster.until(async () => expect(await workers.rows(`SELECT * FROM ${name};`)).toEqual([['a', 1]]));
   }));
 
+it('CREATE fails if its view stops at an existing record, and a corrected definition is built', () =>
+  withWorkers(1, async (workers) => {
+    const create = (divisor: string) => workers.run(`CREATE OR REPLACE MATERIALIZED VIEW v AS SELECT SUM(10 / ${divisor}) AS n FROM s;`);
+    await workers.run(`${STREAM} INSERT INTO s VALUES ('a', 5), ('a', 0);`);
+    await expect(create('v')).rejects.toMatchObject({ code: 'QUERY_FAILED', message: expect.stringContaining('EXPLAIN CMV_V_0') });
+    await create('NULLIF(v, 0)');
+    expect(await workers.rows('SELECT n FROM v;')).toEqual([[2]]);
+  }));
+
 it('a push query gives the rows before the one that fails, and no null for that', () =>
   withWorkers(1, async (workers) => {
     await workers.run(`${STREAM} INSERT INTO s VALUES ('a', 5), ('a', 0), ('a', 2);`);

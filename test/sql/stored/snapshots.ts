@@ -54,19 +54,13 @@ const SOURCES = [
   .map((head) => `CREATE ${head}, ${COLUMNS}) WITH (KAFKA_TOPIC = '${head.split(' ')[1]}', FORMAT = 'JSON');`)
   .concat("CREATE STREAM p (k INT KEY, b BYTES) WITH (KAFKA_TOPIC = 'p', KEY_FORMAT = 'JSON', VALUE_FORMAT = 'PROTOBUF_NOSR');")
   .join('');
-const POSTGRESQL = "SET 'flotilla.sql.dialect' = 'postgresql';";
 /** What the newest file holds. Each snapshot names its statement. */
 const STATEMENTS = [
-  `CREATE TABLE o AS SELECT n, COUNT(*), SUM(n), SUM(d), AVG(x), SUM_LIST(ARRAY[n]), COLLECT_LIST(s), HISTOGRAM(s), ATTR(n), STDDEV_SAMPLE(n),
-    CORRELATION(x, x) FROM t GROUP BY n HAVING COUNT(*) > 0;`,
-  `${POSTGRESQL} CREATE TABLE o AS SELECT k, COUNT(DISTINCT s), SUM(n) FILTER (WHERE n > 1), STRING_AGG(s, ',' ORDER BY d DESC), ARRAY_AGG(n),
-    PERCENTILE_CONT(0.5) WITHIN GROUP (ORDER BY x), MODE() WITHIN GROUP (ORDER BY n), STDDEV_SAMP(d), CORR(x, n), BOOL_OR(n = 2), MAX(d) FROM a GROUP BY k;`,
-  `${POSTGRESQL} CREATE TABLE o AS SELECT COUNT(DISTINCT REPEAT(s, 200)), SUM(x / 3), AVG(x * 1e300) FROM a WINDOW SESSION (1 SECOND);`,
-  `CREATE TABLE o WITH (TTL = '50 MILLISECONDS') AS SELECT t.s, COUNT(*) FROM a JOIN t ON a.k = t.k GROUP BY t.s;`,
-  `CREATE MATERIALIZED VIEW o AS SELECT u.s, count(DISTINCT t.n), max(t.d), sum(t.x), string_agg(t.s, ',' ORDER BY t.s) FROM t FULL JOIN u ON t.n = u.n
-    WHERE t.k IS NULL OR t.ROWTIME > extract(epoch FROM now()) * 1000 - 100 GROUP BY 1;`,
-  `CREATE MATERIALIZED VIEW o AS SELECT window_start, s FROM SESSION(a PARTITION BY n, ROWTIME, INTERVAL '60 milliseconds')
-    WHERE n NOT IN (SELECT n FROM t WHERE n = 2) ORDER BY window_end DESC, s LIMIT 3;`,
+  'CREATE TABLE o AS SELECT n, COUNT(*), SUM(n), SUM(d), AVG(x), STDDEV_SAMP(d) FROM t GROUP BY n;',
+  'CREATE STREAM o AS SELECT a.k, a.s, t.s AS ts FROM a LEFT JOIN t ON a.k = t.k;',
+  'CREATE STREAM o AS SELECT a.k, a.s, b.s AS bs FROM a LEFT JOIN b WITHIN 50 MILLISECONDS ON a.k = b.k;',
+  `CREATE TABLE o WITH (KEY_FORMAT = 'KAFKA') AS SELECT NULLIF(n, 1) AS g, COUNT(*) FROM a WINDOW TUMBLING (SIZE 1 SECOND) GROUP BY 1;`,
+  `CREATE MATERIALIZED VIEW o WITH (ON_ERROR = 'SKIP') AS SELECT s, 10 / (sum(n) - 1) AS ratio FROM t GROUP BY s;`,
 ];
 const DAY_MS = 86_400_000;
 
