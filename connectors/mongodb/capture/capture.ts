@@ -15,6 +15,7 @@ import { ChangeStream } from './change-stream.ts';
 import { checkCollections, removalLoss, removalWarning, removedBy } from './collections.ts';
 import { type CopyPosition, InitialCopy } from './copy.ts';
 import { HISTORY_LOST, History, HistoryLost } from './history.ts';
+import { refuseTimeSeries, watchForTimeSeries } from './time-series.ts';
 import type { WatchOptions } from './watch.ts';
 
 /** The context that the worker gives a source task, with any type of configuration. */
@@ -52,11 +53,14 @@ export async function* capture(
     await history.require();
     const [absence] = await checkCollections(watch, connection);
     context.warn('absent', absence?.message);
+    const checkTimeSeries = watchForTimeSeries(context, watch, connection);
+    await checkTimeSeries();
     let removed = stored?.['removed']?.toString();
     context.warn('removed', removalWarning(watch, removed));
     for await (const batch of copyAndStream(context, connection, watch, stored, first)) {
       const { events, position, hasEnded } = batch;
       await history.require();
+      await checkTimeSeries();
       const last = events.at(-1);
       if (last !== undefined && !position['copy']) history.note(last);
       if (last !== undefined) context.warn('absent', undefined);
@@ -79,6 +83,7 @@ export async function checkCapture(connection: Connection, watch: WatchOptions, 
   await fetchClusterTime(connection);
   await connection.requireActions(watch.database, watch.collection, ['find', 'changeStream'], watch.keys.database);
   const warnings = await checkCollections(watch, connection);
+  await refuseTimeSeries(watch, connection);
   await new ChangeStream(watch, connection, {}).next().catch((error: unknown) => {
     throw error instanceof CommandRefusedError ? new ConnectorError(error.message, { key: stagesKey }) : error;
   });

@@ -92,13 +92,17 @@ export class InitialCopy {
   }
 }
 
-/** Lists the watched collections, sorted by name. Views and time series are left out, because they have no change stream. */
-export async function listNamespaces({ database, collection }: WatchOptions, connection: Connection): Promise<string[]> {
+/** Lists the watched collections of one type, sorted by name. Only those of the type `collection` have a change stream. */
+export async function listNamespaces(
+  { database, collection }: WatchOptions,
+  connection: Connection,
+  type: 'collection' | 'timeseries' = 'collection',
+): Promise<string[]> {
   const own = { nameOnly: true, authorizedCollections: true };
   const listed = database ? [{ name: database }] : (await connection.command('admin', { listDatabases: 1, nameOnly: true }))['databases'];
   const namespaces: string[] = [];
   for (const { name: db } of listed.filter(({ name }: Document) => !INTERNAL.includes(name))) {
-    const cursor = connection.client.db(db).listCollections({ type: 'collection', ...(collection && { name: collection }) }, own);
+    const cursor = connection.client.db(db).listCollections({ type, ...(collection && { name: collection }) }, own);
     for (const { name } of await connection.answer(cursor.toArray())) if (!name.startsWith('system.')) namespaces.push(`${db}.${name}`);
   }
   return namespaces.sort();

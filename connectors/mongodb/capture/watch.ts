@@ -35,9 +35,13 @@ export interface WatchOptions {
   copyStages(namespace: string): { readonly documents: readonly Stage[]; readonly events: readonly Stage[] };
   /**
    * Advice for error messages. `copyAgain` is a clause that says how to repeat the initial copy, and `tooLarge` a sentence that says how to
-   * handle events over 16 MiB.
+   * handle events over 16 MiB. `timeSeries` has the key that leaves a time series out, and a sentence that says how.
    */
-  readonly advice: { readonly copyAgain: string; readonly tooLarge: string };
+  readonly advice: {
+    readonly copyAgain: string;
+    readonly tooLarge: string;
+    readonly timeSeries: { readonly key: string; readonly remedy: string };
+  };
 }
 
 export const SPLIT = '$changeStreamSplitLargeEvent';

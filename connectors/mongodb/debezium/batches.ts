@@ -10,6 +10,7 @@ import { clusterTimeOf, partitionOf, toOffset } from './offsets.ts';
 import type { DocumentRecords } from './records.ts';
 import type { Config } from './settings.ts';
 import type { StaleCollections } from './stale-collections.ts';
+import type { TwinIds } from './twins.ts';
 import { Wakeable } from './wakeable.ts';
 
 /** The state of one run of the task. It outlasts a lost position. */
@@ -21,6 +22,7 @@ export interface Session {
   readonly chunks: CollectionChunks;
   readonly snapshots: IncrementalSnapshots<DocumentFields, DocumentEdit>;
   readonly stale: StaleCollections;
+  readonly twins: TwinIds;
   /** Returns a warning for each include list that has an entry which matches nothing. */
   checkIncludeLists(): Promise<Problem[]>;
 }
@@ -38,7 +40,7 @@ const GAP = 'The connector lost its position in the oplog, so changes may be mis
 
 /** Yields the snapshot's records and then the changes. It ends only with `initial_only`, after the snapshot. @throws HistoryLost */
 export async function* readBatches(session: Session, start: Start): AsyncGenerator<SourceBatch> {
-  const { context, connection, watch, records, snapshots, stale } = session;
+  const { context, connection, watch, records, snapshots, stale, twins } = session;
   const { config, clock } = context;
   const readsOf = ({ events, position }: EventBatch, isEnd: boolean) => records.reads(events, BigInt(String(position['time'])), isEnd);
   let [warning] = await session.checkIncludeLists();
@@ -62,6 +64,7 @@ export async function* readBatches(session: Session, start: Start): AsyncGenerat
     // List the collections only now that the new position is fixed, so that none can come or go unseen in between.
     if (hasGap) await stale.markUnknown(GAP);
     hasGap = false;
+    await twins.mark(batch.events);
     if (batch.position['copy']) {
       if (batch.events.length === 0 && held === undefined) yield await batchOf(session, [], batch.position);
       else if (batch.events.length > 0 && held !== undefined) yield await batchOf(session, readsOf(held, false), held.position);

@@ -14,6 +14,7 @@ import {
   type TableReader,
   type TableRequest,
 } from '../../common/debezium/incremental/reader.ts';
+import type { Correction } from '../../common/debezium/resync/corrections.ts';
 import type { TopicNames } from '../../common/debezium/topic-names.ts';
 import { type DocumentFields, decode } from '../bson.ts';
 import { fetchClusterTime } from '../capture/capture.ts';
@@ -25,6 +26,7 @@ import { DocumentConverter } from '../documents.ts';
 import { tryParseJson } from '../settings.ts';
 import { type DocumentRecords, splitNamespace } from './records.ts';
 import type { Config } from './settings.ts';
+import type { TwinIds } from './twins.ts';
 
 /** A chunk's row has one value: the document as an insert event. A change is reported as the edit of such a row. */
 export type DocumentEdit = RowEdit<DocumentFields>;
@@ -35,6 +37,7 @@ export interface CollectionChunksOptions {
   readonly watch: WatchOptions;
   readonly topics: TopicNames;
   readonly records: DocumentRecords;
+  readonly twins: TwinIds;
 }
 
 const MAX_CHUNK_BYTES = 8 << 20;
@@ -43,6 +46,13 @@ const MAX_CHUNK_BYTES = 8 << 20;
 export class CollectionChunks implements SnapshotDatabase<DocumentFields, DocumentEdit> {
   /** The cluster time of the stream's position, which the stream updates. */
   time = 0n;
+  readonly corrections: readonly Correction[] = [
+    {
+      revision: 1,
+      reason: 'Its ids have several types, and an earlier release let a table keep one row for ids such as 1 and "1".',
+      affectedTables: async () => this.#options.twins.findMixed(await this.tables()),
+    },
+  ];
   readonly #options: CollectionChunksOptions;
   /** The latest cluster time that the server has reported. */
   #serverTime = 0n;
@@ -116,7 +126,8 @@ export class CollectionChunks implements SnapshotDatabase<DocumentFields, Docume
     cursor: KeyCursor | undefined,
     limit: number,
   ): Promise<Chunk<DocumentFields>> {
-    const { library } = this.#options.connection;
+    const { connection, twins } = this.#options;
+    const { library } = connection;
     const isReached = () => true;
     const until = cursor?.until[0] ?? (await this.#greatestId(namespace));
     if (until === undefined) return { rows: [], next: undefined, isReached };
@@ -129,7 +140,9 @@ export class CollectionChunks implements SnapshotDatabase<DocumentFields, Docume
     const last = events.at(-1);
     const isLast = last === undefined || (events.length < limit && sizeOf(events) < MAX_CHUNK_BYTES);
     const next = isLast ? undefined : { after: [this.#documentKeyOf(last)], until: [until] };
-    return { rows: events.map((event) => [decode(library, event)]), next, isReached };
+    const decoded = events.map((event) => decode(library, event));
+    await twins.mark(decoded);
+    return { rows: decoded.map((event) => [event]), next, isReached };
   }
 
   /** Returns `{_id}` of the last document as BSON in base64, or undefined if the collection is empty. */

@@ -1,5 +1,5 @@
 /** Debezium's records for MongoDB. The documents in them are text, in Extended JSON. */
-import { adjustedName, ConnectorError, type Context, type Schema, type SourceRecord, type Struct } from 'flotilla/connect';
+import { adjustedName, ConnectorError, type Context, type Schema, type SourceRecord, type Struct, TWIN_ID_HEADER } from 'flotilla/connect';
 import { fieldsOf, logical, optional } from '../../common/debezium/codec.ts';
 import { connectorStruct, sourceSchema, TRANSACTION, VERSION } from '../../common/debezium/envelope.ts';
 import type { TableName } from '../../common/debezium/filters.ts';
@@ -14,6 +14,7 @@ import { jsonWriter } from '../json.ts';
 import { buildFieldRules, type FieldRules } from './fields.ts';
 import { splitClusterTime } from './offsets.ts';
 import type { Config } from './settings.ts';
+import { HAS_TWIN } from './twins.ts';
 import { OPERATIONS, OVERSIZE } from './watch.ts';
 
 /** A collection whose changes become records: its topic and schemas, and the rules that exclude or rename its fields. */
@@ -27,6 +28,7 @@ interface CapturedCollection {
 }
 
 const STRING: Schema = { type: 'string' };
+const TWIN = { key: TWIN_ID_HEADER, schema: STRING, value: 'true' };
 const JSON_TEXT = logical('string', 'data.Json', { optional: true });
 const SOURCE = sourceSchema('mongo', {
   collection: STRING,
@@ -129,7 +131,7 @@ export class DocumentRecords {
     const op = OPERATIONS.get(type);
     if (type !== undefined && type !== OVERSIZE && (op === undefined || this.#common.skips(op))) return [];
     const collection = this.#collectionOf(event);
-    if (collection === null) return [];
+    if (collection === null || this.#isOvertaken(event)) return [];
     if (op === undefined) {
       this.#context.reportLoss({
         kind: 'skipped',
@@ -144,6 +146,15 @@ export class DocumentRecords {
     return op === 'd' && this.#context.config['tombstones.on.delete']
       ? [record, { ...record, valueSchema: undefined, value: null }]
       : [record];
+  }
+
+  /**
+   * Whether the event is an update whose lookup has found no document. No copy can apply it, and none needs it, because the delete follows.
+   * With an explicit `lookup`, it is written as in Debezium.
+   */
+  #isOvertaken(event: DocumentFields): boolean {
+    if (event.get('operationType') !== 'update' || event.get('fullDocument') || event.get('fullDocumentBeforeChange')) return false;
+    return this.#watch.after === 'updateLookup' && this.#context.config['capture.mode.full.update.type'] === undefined;
   }
 
   /** Warns if an event lacks a pre-image or post-image that was asked for. The server omits those without an error. */
@@ -185,7 +196,8 @@ export class DocumentRecords {
       ts_ms: this.#common.now.ms,
       transaction: null,
     };
-    return { topic, keySchema, key: this.#keyOf(event), valueSchema, value, headers: this.#common.headers };
+    const headers = event.has(HAS_TWIN) ? [...this.#common.headers, TWIN] : this.#common.headers;
+    return { topic, keySchema, key: this.#keyOf(event), valueSchema, value, headers };
   }
 
   #description(description: DocumentFields, rules: FieldRules): Struct {

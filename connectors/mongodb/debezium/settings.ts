@@ -79,10 +79,14 @@ const CAPTURE = {
     ),
     importance: 'medium',
   },
-  'capture.mode.full.update.type': choice(
-    ['lookup', 'post_image'],
-    '`lookup` reads the document as it is by then. `post_image` gives it as the update left it.',
-  ),
+  'capture.mode.full.update.type': {
+    ...choice(
+      ['lookup', 'post_image'],
+      '`lookup` reads the document as it is by then. `post_image` gives it as the update left it. Default: `lookup`, but an update is ' +
+        'left out if its document has been deleted since.',
+    ),
+    default: null,
+  },
   'capture.scope': choice(['deployment', 'database', 'collection'], 'What the connector watches, and so needs rights on.'),
   'capture.target': text('The database, or database.collection, for capture.scope.'),
   'capture.start.op.time': {

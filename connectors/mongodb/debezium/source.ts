@@ -25,6 +25,7 @@ import { DocumentRecords, splitNamespace } from './records.ts';
 import { accessOf, type Config, problemsOf, SETTINGS, warningsOf } from './settings.ts';
 import { openTable } from './source-table.ts';
 import { collectionsOffsetProblem, isCollectionsPartition, StaleCollections } from './stale-collections.ts';
+import { TwinIds } from './twins.ts';
 import { buildWatchOptions, matchersOf } from './watch.ts';
 
 type Context = SourceContext<Config>;
@@ -37,6 +38,9 @@ const GAP_CAUSES = {
   resync: 'MongoDB no longer had the changes after the offset, so the connector continued from now.',
 };
 
+const ADDED = 'It was added to the lists, so its topic lacks its documents.';
+
+const takesSnapshots = ({ 'snapshot.mode': mode }: Config) => mode !== 'no_data' && mode !== 'never';
 const snapshotsAgain = (config: Config) => config['snapshot.mode'] === 'when_needed' || config['snapshot.mode'] === 'always';
 
 export const mongodbChanges = defineSource({
@@ -83,7 +87,8 @@ async function* run(context: Context, connection: Connection, topics: TopicNames
   const { config } = context;
   const watch = buildWatchOptions(connection.library, config);
   const records = new DocumentRecords(connection.library, context, watch, topics);
-  const chunks = new CollectionChunks({ config, connection, watch, topics, records });
+  const twins = new TwinIds(connection, watch.captures);
+  const chunks = new CollectionChunks({ config, connection, watch, topics, records, twins });
   const existing = await chunks.tables();
   const mixed = await topics.reserve(existing.map(splitNamespace));
   const stored = storedPosition(context);
@@ -93,10 +98,13 @@ async function* run(context: Context, connection: Connection, topics: TopicNames
   if (stored === undefined && config['snapshot.mode'] !== 'initial_only')
     for (const namespace of existing) if (await hasRecords(context, chunks.topicOf(namespace))) snapshots.markStale(namespace, NO_OFFSET);
   const stale = new StaleCollections(context, { captures: watch.captures, list: () => chunks.tables() }, snapshots, existing);
+  // With no_data, an added collection needs only the changes from now on, unless its topic has older ones.
+  for (const namespace of stored === undefined ? [] : stale.added)
+    if (takesSnapshots(config) || (await hasRecords(context, chunks.topicOf(namespace)))) snapshots.markStale(namespace, ADDED);
   const removed = context.offset(partitionOf(config))?.['removed'];
   if (typeof removed === 'string') await stale.markUnknown('It was dropped, renamed or replaced.', [removed]);
   const checkLists = () => checkIncludeLists(config, connection, watch);
-  const session: Session = { context, connection, watch, records, chunks, snapshots, stale, checkIncludeLists: checkLists };
+  const session: Session = { context, connection, watch, records, chunks, snapshots, stale, twins, checkIncludeLists: checkLists };
   for (let start: Start = { stored, first: () => firstPosition(context, connection), hasGap: false }; ;) {
     try {
       return yield* readBatches(session, start);
@@ -147,9 +155,8 @@ function storedPosition({ config, offset, offsets }: Context): Struct | undefine
 }
 
 async function firstPosition({ config, sleep }: Context, connection: Connection): Promise<Struct> {
-  const { 'snapshot.mode': mode, 'capture.start.op.time': start } = config;
-  if (mode === 'no_data' || mode === 'never')
-    return { time: /^\d/.test(start) ? String(BigInt(start) - 1n) : await fetchClusterTime(connection) };
+  const start = config['capture.start.op.time'];
+  if (!takesSnapshots(config)) return { time: /^\d/.test(start) ? String(BigInt(start) - 1n) : await fetchClusterTime(connection) };
   if (config['snapshot.delay.ms'] > 0) await sleep(config['snapshot.delay.ms']);
   return { time: await fetchClusterTime(connection), copy: 'true' };
 }

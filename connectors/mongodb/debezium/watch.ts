@@ -28,6 +28,7 @@ const PORTABLE = /^(?:[\w.*+?|)^$-]|\((?!\?)|\\[.dw-]|\[\^?[\w-]+\])*$/;
 const ADVICE = {
   copyAgain: 'stop the connector, reset its offsets, and use snapshot.mode=initial',
   tooLarge: 'Set cursor.oversize.handling.mode to split.',
+  timeSeries: { key: 'collection.exclude.list', remedy: 'Leave it out with collection.exclude.list or collection.include.list.' },
 };
 
 export function buildWatchOptions(library: MongoDriver, config: Config): WatchOptions {
@@ -37,7 +38,7 @@ export function buildWatchOptions(library: MongoDriver, config: Config): WatchOp
   const captures = namespaceFilter(config);
   const isInSnapshot = compileFilter(config['snapshot.include.collection.list'], '');
   const filterFor = (namespace: string) => (config[FILTERS].includes(namespace) ? config[`${FILTERS}.`][namespace] : undefined);
-  const full = config['capture.mode.full.update.type'] === 'lookup' ? 'updateLookup' : 'whenAvailable';
+  const full = config['capture.mode.full.update.type'] === 'post_image' ? 'whenAvailable' : 'updateLookup';
   return {
     database,
     collection,

@@ -3,6 +3,7 @@ import { DataError, type SinkRecord } from 'flotilla/connect';
 import type { Document } from 'mongodb';
 import { placeholderTest } from '../../common/placeholder.ts';
 import type { DocumentFields } from '../bson.ts';
+import { REMOVALS } from '../capture/collections.ts';
 import type { DocumentConverter } from '../documents.ts';
 import { amend, byFields, byId, checkFieldNames, type Operation, remove, replace } from './operations.ts';
 
@@ -17,19 +18,18 @@ export interface HandlerTools {
   objectIdOf(record: SinkRecord): unknown;
 }
 
-/**
- * What a handler makes of an event: the writes to apply, `removal` if the source's collection is gone without an event for each document,
- * or `other` if the event is not about a document.
- */
-export type HandlerResult = readonly Operation[] | 'removal' | 'other';
+/** What a handler makes of an event: the writes to apply, or `other` if the event is not about a document. */
+export type HandlerResult = readonly Operation[] | 'other';
 
 /**
  * Turns one change event into writes. `event` is undefined for a tombstone, which deletes the document.
  * @throws DataError
  */
-type Handler = (record: SinkRecord, event: DocumentFields | undefined, tools: HandlerTools) => HandlerResult;
+export type Handler = (record: SinkRecord, event: DocumentFields | undefined, tools: HandlerTools) => HandlerResult;
 
-const REMOVALS = new Set<unknown>(['drop', 'rename', 'dropDatabase']);
+const REMOVED =
+  "The source's collection was dropped or renamed, and no event deletes its documents. Empty the copy, and move the sink's offsets past " +
+  'this event. Or capture with mongodb-changes, which repairs such copies.';
 const isPlaceholder = placeholderTest('__debezium_unavailable_value');
 
 function refuseEvent(what: string): never {
@@ -67,7 +67,8 @@ const changeStream: Handler = (record, event, tools) => {
   }
   const type = event.get('operationType');
   if (typeof type !== 'string') return refuseEvent('has no operationType');
-  if (!['insert', 'replace', 'update', 'delete'].includes(type)) return REMOVALS.has(type) ? 'removal' : 'other';
+  if (REMOVALS.has(type)) throw new DataError(REMOVED);
+  if (!['insert', 'replace', 'update', 'delete'].includes(type)) return 'other';
   const filter = byFields(documentIn(event, 'documentKey'));
   if (type === 'delete') return [remove(filter)];
   // Replace the document if the event has all of it. An update's lookup returns none if the document has been deleted since.
@@ -83,7 +84,7 @@ function debeziumOperation(event: DocumentFields): string | undefined {
   return typeof op === 'string' && /^[crudt]$/.test(op) ? op : refuseEvent('has no op that Debezium knows');
 }
 
-const debeziumMongodb: Handler = (record, event, { documents, keyOf }) => {
+export const debeziumMongodb: Handler = (record, event, { documents, keyOf }) => {
   const op = event === undefined ? 'd' : debeziumOperation(event);
   if (op === undefined) return 'other';
   const parsed = (from: DocumentFields, name: string) =>
@@ -116,7 +117,8 @@ function translatePatch(filter: Document, patch: DocumentFields): Operation[] {
 const debeziumRelational: Handler = (record, event, { keyOf, objectIdOf }) => {
   const op = event === undefined ? 'd' : debeziumOperation(event);
   if (op === undefined) return 'other';
-  if (op === 't') return 'removal';
+  // The sink has checked that a resync follows.
+  if (op === 't') return [];
   const key = record.key === null && event !== undefined ? undefined : keyOf(record);
   const isNew = op === 'c' || op === 'r';
   const filter =
@@ -130,6 +132,16 @@ const debeziumRelational: Handler = (record, event, { keyOf, objectIdOf }) => {
   if (!isNew) return [amend(filter, { $set: checkFieldNames(known, true) })];
   throw new DataError("The new row has Debezium's placeholder for a large value. Set the table's REPLICA IDENTITY to FULL.");
 };
+
+/** Returns the handler for a value that is a change event, and undefined for a plain document. */
+export function handlerFor(value: DocumentFields): Handler | undefined {
+  const source = value.get('source');
+  const hasRows = value.has('after') || value.has('before') || value.get('op') === 't';
+  if (source instanceof Map && typeof value.get('op') === 'string' && hasRows && !value.has('_id'))
+    return source.get('connector') === 'mongodb' ? debeziumMongodb : debeziumRelational;
+  const isStreamed = typeof value.get('operationType') === 'string' && value.get('ns') instanceof Map && value.get('_id') instanceof Map;
+  return isStreamed ? changeStream : undefined;
+}
 
 const PACKAGE = 'com.mongodb.kafka.connect.sink.cdc';
 

@@ -7,10 +7,9 @@ import { DataError, type SinkRecord } from 'flotilla/connect';
 import type { DocumentFields } from '../bson.ts';
 import type { MongoDriver } from '../connection.ts';
 import { DocumentConverter } from '../documents.ts';
-import { simpleName } from '../settings.ts';
 import { buildProcessors, type Processor } from './processors.ts';
 import { projection } from './projection.ts';
-import { idProjection, type TopicConfig } from './settings.ts';
+import { idProjection, strategyOf, type TopicConfig } from './settings.ts';
 
 const UUID = /^[\da-f]{8}(-?)[\da-f]{4}\1[\da-f]{4}\1[\da-f]{4}\1[\da-f]{12}$/i;
 /** The subtypes of binary data that are UUIDs. */
@@ -37,7 +36,7 @@ export class IdStrategy {
     this.#config = config;
     this.#connector = connector;
     this.#documents = new DocumentConverter(library);
-    this.#strategy = simpleName(config['document.id.strategy']);
+    this.#strategy = strategyOf(config);
     const { type, list } = idProjection(config, this.#strategy === 'PartialKeyStrategy' ? 'key' : 'value');
     const isAllowList = type === 'allowlist' || type === 'whitelist';
     this.#project = projection(isAllowList, list);
@@ -70,6 +69,13 @@ export class IdStrategy {
     if (this.#strategy === 'FullKeyStrategy') return key;
     const id = key instanceof Map ? (key.get('_id') ?? refuse('The key has no _id. Use FullKeyStrategy.')) : key;
     return this.#strategy === 'UuidProvidedInKeyStrategy' ? this.#uuid(id, 'key') : id;
+  }
+
+  /** Returns the fields of which the strategy makes an id. */
+  keyFieldsOf(record: SinkRecord): readonly string[] {
+    if (this.#strategy === 'FullKeyStrategy') return Object.keys(record.key ?? {});
+    if (this.#strategy !== 'PartialKeyStrategy') return this.partialPaths ?? ['_id'];
+    return [...(this.of(record, new Map()) as DocumentFields).keys()];
   }
 
   /**

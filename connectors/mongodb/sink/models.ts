@@ -1,6 +1,7 @@
-/** The write model strategies. Each turns a record into one write. */
+/** The write model strategies. Each turns a record into one write, and a tombstone into deletes. */
 import type { Context, SinkRecord } from 'flotilla/connect';
 import type { Document } from 'mongodb';
+import { isTableRecord, requireTopicKey } from '../../common/table-records.ts';
 import type { DocumentFields } from '../bson.ts';
 import type { MongoDriver } from '../connection.ts';
 import { DocumentConverter } from '../documents.ts';
@@ -8,30 +9,56 @@ import { simpleName } from '../settings.ts';
 import { IdStrategy, refuse } from './ids.ts';
 import { byFields, byId, checkFieldNames, type Operation, remove, replace } from './operations.ts';
 import { buildProcessors } from './processors.ts';
-import type { TopicConfig } from './settings.ts';
+import { strategyOf, type TopicConfig } from './settings.ts';
 
+const OWN_KEY = 'Remove document.id.strategy, or use FullKeyStrategy.';
 const NO_BUSINESS_KEY =
   'The _id has no fields, so it is no business key. Check document.id.strategy and document.id.strategy.overwrite.existing.';
 
-/**
- * Returns the function that turns a record into its write. That function deletes for a tombstone, and throws DataError for a bad record.
- */
-export function buildWriteModel(library: MongoDriver, config: TopicConfig, { name, clock }: Pick<Context<unknown>, 'name' | 'clock'>) {
+/** Turns records into writes. Each method throws DataError for a bad record. */
+export interface WriteModel {
+  /** Returns the write for a record with a value. `document` is that value, if it is converted already. `id` overrides the strategy. */
+  write(record: SinkRecord, document?: DocumentFields, id?: unknown): Operation;
+  /** Returns the deletes for a tombstone. There are none if its key cannot identify a document. */
+  erase(record: SinkRecord): Operation[];
+}
+
+export function buildWriteModel(
+  library: MongoDriver,
+  config: TopicConfig,
+  { name, clock }: Pick<Context<unknown>, 'name' | 'clock'>,
+): WriteModel {
   const model = simpleName(config['writemodel.strategy']);
+  const strategy = strategyOf(config);
+  const overwritesId = config['document.id.strategy.overwrite.existing'];
   const byBusinessKey = model.includes('BusinessKey');
   const deletesByBusinessKey = byBusinessKey || config['delete.writemodel.strategy'].includes('BusinessKey');
+  // A copy of a table finds its documents by the key or by fields of the value. Generated ids keep a history.
+  const keepsRows = /Key|Value/.test(strategy) && config['delete.on.null.values'] !== false && !model.startsWith('Delete');
   const documents = new DocumentConverter(library);
   const ids = new IdStrategy(library, config, name);
   const { before, after } = buildProcessors(config, 'value');
   const filterOf = (id: unknown, isBusinessKey: boolean) => (isBusinessKey ? businessFilter(id, ids.partialPaths) : byId(id));
-  return (record: SinkRecord): Operation => {
-    if (record.value === null) return remove(filterOf(ids.of(record, new Map()), deletesByBusinessKey));
+
+  const erase = (record: SinkRecord): Operation[] => {
+    const key = ids.keyOf(record);
+    const fields: DocumentFields = key instanceof Map ? key : new Map([['_id', key]]);
+    const idFields = ids.partialPaths ?? ['_id'];
+    const hasId = strategy.includes('Key') || (strategy.includes('Value') && idFields.every((path) => fields.has(path)));
+    const deletes = hasId ? [remove(filterOf(ids.of(record, fields), deletesByBusinessKey))] : [];
+    // A value's own `_id` goes before the strategy's, and a key with that field repeats it.
+    const mayHaveOwnId = !overwritesId && !deletesByBusinessKey && !strategy.includes('Provided') && fields.has('_id');
+    return mayHaveOwnId ? [...deletes, remove(byId(fields.get('_id')))] : deletes;
+  };
+
+  const write = (record: SinkRecord, document?: DocumentFields, givenId?: unknown): Operation => {
     if (model === 'DeleteOneDefaultStrategy') {
       const key = ids.keyOf(record);
       return remove(byId((key instanceof Map ? key.get('_id') : undefined) ?? key));
     }
-    const value = before(documents.of('value', record.valueSchema, record.value));
-    const id = (config['document.id.strategy.overwrite.existing'] ? null : value.get('_id')) ?? ids.of(record, value);
+    if (keepsRows && isTableRecord(record)) requireTopicKey(record, ids.keyFieldsOf(record), OWN_KEY);
+    const value = before(document ?? documents.of('value', record.valueSchema, record.value));
+    const id = givenId ?? (overwritesId ? null : value.get('_id')) ?? ids.of(record, value);
     const fields = after(value);
     fields.delete('_id');
     const filter = filterOf(id, byBusinessKey);
@@ -46,6 +73,7 @@ export function buildWriteModel(library: MongoDriver, config: TopicConfig, { nam
     const $setOnInsert = $set.has('_insertedTS') ? {} : { _insertedTS: now };
     return { updateOne: { filter, update: { $set, $setOnInsert }, upsert: true } };
   };
+  return { write, erase };
 }
 
 /**

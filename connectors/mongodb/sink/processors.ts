@@ -7,7 +7,7 @@ import { projection, within } from './projection.ts';
 /** The keys that the processors read. */
 interface Config {
   readonly 'post.processor.chain': readonly string[];
-  readonly 'document.id.strategy': string;
+  readonly 'document.id.strategy': string | undefined;
   readonly 'key.projection.list': readonly string[];
   readonly 'value.projection.list': readonly string[];
   readonly 'field.renamer.mapping': string;
@@ -47,7 +47,7 @@ export function mappingProblem(mapping: string): string | undefined {
  * that they remove a sensitive field.
  */
 export function unusedKeys(config: Config): string[] {
-  const classes = [...config['post.processor.chain'], config['document.id.strategy']].map(simpleName).join();
+  const classes = [...config['post.processor.chain'], config['document.id.strategy'] ?? ''].map(simpleName).join();
   return [
     config['key.projection.list'].length > 0 && !/KeyProjector|PartialKey/.test(classes) ? 'key.projection.list' : [],
     config['value.projection.list'].length > 0 && !/ValueProjector|PartialValue/.test(classes) ? 'value.projection.list' : [],

@@ -36,8 +36,10 @@ export const TOPIC = {
         'PartialKeyStrategy',
         'PartialValueStrategy',
       ],
-      "Where `_id` comes from if the value has none: the record's place, an `_id` in it, its whole key, or some of its fields.",
+      "Where `_id` comes from if the value has none: the record's place, an `_id` in it, its whole key, or some of its fields. " +
+        'Default: the key for the rows of a table, and otherwise `BsonOidStrategy`.',
     ),
+    default: null,
     importance: 'high',
   },
   'document.id.strategy.overwrite.existing': {
@@ -76,9 +78,9 @@ export const TOPIC = {
   ),
   'delete.on.null.values': {
     type: 'boolean',
-    default: false,
+    default: null,
     importance: 'medium',
-    doc: 'Whether a tombstone deletes the document with its key. Otherwise it is skipped.',
+    doc: 'Whether a tombstone deletes the document with its key. Default: it does if the key identifies a document.',
   },
   'delete.writemodel.strategy': classSetting(
     'sink.writemodel.strategy',
@@ -90,7 +92,9 @@ export const TOPIC = {
     values: Object.keys(HANDLERS),
     default: null,
     importance: 'medium',
-    doc: 'The kind of change events that the values are. The sink then makes the same changes. Default: values are documents.',
+    doc:
+      'The kind of change events that the values are. The sink then makes the same changes. Default: it tells by each value, ' +
+      'unless an id strategy or a write model is set.',
   },
   'change.data.capture.handler.remove.null.values': unsupported('A copy keeps its nulls.', 'false'),
   'post.processor.chain': {
@@ -139,6 +143,21 @@ export type TopicConfig = ConfigOf<typeof TOPIC>;
 /** The validated values of the configuration keys that {@link SINK} declares. */
 export type SinkConfig = ConfigOf<typeof SINK>;
 
+/** The class of `document.id.strategy`, without its package. */
+export function strategyOf(config: TopicConfig): string {
+  return simpleName(config['document.id.strategy'] ?? 'BsonOidStrategy');
+}
+
+/** Whether the configuration leaves it to the sink how to write a record, so that it mirrors tables. */
+export function mirrorsTables(config: TopicConfig): boolean {
+  const isReplacing = /^(?:Default|ReplaceOneDefault)/.test(simpleName(config['writemodel.strategy']));
+  return isReplacing && config['document.id.strategy'] === undefined && config['change.data.capture.handler'] === undefined;
+}
+
+export function hasPostProcessors(config: TopicConfig): boolean {
+  return config['post.processor.chain'].some((name) => simpleName(name) !== 'DocumentIdAdder');
+}
+
 /** The projection of `PartialKeyStrategy` or `PartialValueStrategy`. */
 export function idProjection(config: TopicConfig, part: 'key' | 'value') {
   const own = config[`document.id.strategy.partial.${part}.projection.list`];
@@ -150,13 +169,13 @@ export function idProjection(config: TopicConfig, part: 'key' | 'value') {
 
 export function topicProblems(config: TopicConfig): Problem[] {
   if (config['change.data.capture.handler'] !== undefined) return [];
-  const strategy = simpleName(config['document.id.strategy']);
+  const strategy = strategyOf(config);
   const part = strategy === 'PartialKeyStrategy' ? 'key' : 'value';
   const { type, list } = idProjection(config, part);
   const isPartial = strategy.startsWith('Partial');
   return collectProblems<TopicConfig>([
     [
-      config['delete.on.null.values'] && !strategy.includes('Key'),
+      config['delete.on.null.values'] === true && !mirrorsTables(config) && !/Key|Value/.test(strategy),
       'delete.on.null.values',
       'A tombstone has only its key. Set document.id.strategy to ProvidedInKeyStrategy or FullKeyStrategy.',
     ],
@@ -170,9 +189,9 @@ export function topicProblems(config: TopicConfig): Problem[] {
 }
 
 export function topicWarnings(config: TopicConfig): Problem[] {
-  const strategy = simpleName(config['document.id.strategy']);
+  const strategy = strategyOf(config);
   if (config['change.data.capture.handler'] !== undefined) {
-    const changes = config['post.processor.chain'].some((name) => simpleName(name) !== 'DocumentIdAdder');
+    const changes = hasPostProcessors(config);
     return collectProblems<TopicConfig>([
       [changes, 'post.processor.chain', 'With change.data.capture.handler, post-processors do not run. No field is removed or renamed.'],
     ]);
@@ -184,11 +203,6 @@ export function topicWarnings(config: TopicConfig): Problem[] {
         strategy === 'KafkaMetaDataStrategy',
         'document.id.strategy',
         "If a topic is created again, its records replace the old topic's documents. BsonOidStrategy keeps both.",
-      ],
-      [
-        strategy.includes('Key') && !config['delete.on.null.values'],
-        'delete.on.null.values',
-        'A tombstone deletes nothing unless this is true.',
       ],
       [
         /^(?!Delete).*BusinessKey/.test(model),

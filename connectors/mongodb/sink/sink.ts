@@ -1,5 +1,6 @@
 /** MongoDB's own MongoSinkConnector. */
 import { type Context, convertEach, defineSink, type Findings, type Problem } from 'flotilla/connect';
+import { dropTruncations, isTruncation } from '../../common/table-records.ts';
 import { Connection, checkOn } from '../connection.ts';
 import { accessOf, simpleName } from '../settings.ts';
 import { writeAll } from './bulk.ts';
@@ -8,12 +9,14 @@ import { TopicConfigs } from './topics.ts';
 import { noDatabase, WriteBuilder } from './writes.ts';
 
 const BATCH_SIZE = 2_000;
+const TRUNCATED = "Empty the collection, and move the sink's offsets past this event.";
 
 export const mongodbSink = defineSink<typeof SINK, { connection: Connection; writes: WriteBuilder }>({
   name: 'mongodb-sink',
   classes: ['com.mongodb.kafka.connect.MongoSinkConnector'],
   doc: "Writes each record's value to MongoDB as a document, or applies it as a change event.",
   config: SINK,
+  keepsTables: true,
   guarantee: (config) => (new TopicConfigs(config).all.every(isRepeatable) ? 'exactly-once' : 'at-least-once'),
   check(config) {
     const topics = new TopicConfigs(config);
@@ -31,6 +34,8 @@ export const mongodbSink = defineSink<typeof SINK, { connection: Connection; wri
     return { connection, writes: new WriteBuilder(connection.library, context) };
   },
   async write(records, context, { connection, writes }) {
+    const truncations = records.filter((record) => isTruncation(record) && writes.appliesEvents(record.topic));
+    await dropTruncations(truncations, context, TRUNCATED);
     const all = convertEach(records, context, (record) => writes.of(record)).flat();
     for (const [namespace, own] of Map.groupBy(all, (write) => write.namespace)) await writeAll(context, connection, namespace, own);
   },

@@ -4,9 +4,10 @@ import type { MongoDriver } from '../connection.ts';
 import { DocumentConverter } from '../documents.ts';
 import { HANDLERS, type HandlerResult, type HandlerTools } from './handlers.ts';
 import { IdStrategy } from './ids.ts';
+import { Mirror } from './mirror.ts';
 import { buildWriteModel } from './models.ts';
 import type { Operation } from './operations.ts';
-import type { SinkConfig, TopicConfig } from './settings.ts';
+import { mirrorsTables, type SinkConfig, type TopicConfig } from './settings.ts';
 import { TopicConfigs } from './topics.ts';
 
 export interface Write {
@@ -16,20 +17,21 @@ export interface Write {
   readonly operation: Operation;
 }
 
+/** Turns the records of one configuration into writes. Each method throws DataError for a bad record. */
+interface Writer {
+  write(record: SinkRecord): HandlerResult;
+  erase(tombstone: SinkRecord): HandlerResult;
+}
+
 const TOMBSTONE = 'The record is a tombstone, and delete.on.null.values is false.';
+const NO_ID = 'The record is a tombstone, and its key is not the id of a document under document.id.strategy.';
 const NO_DOCUMENT = 'The change event is about no document, so change.data.capture.handler leaves it out.';
-const REMOVAL = {
-  kind: 'lost',
-  unit: 'gap',
-  cause: "The source's collection or table was dropped, renamed or truncated. The copy still has its documents.",
-  remedy: 'Remove those documents, or empty the collection and let the source copy again.',
-} as const;
 
 export class WriteBuilder {
   readonly #library: MongoDriver;
   readonly #context: SinkContext<SinkConfig>;
   readonly #topics: TopicConfigs;
-  readonly #makers = new Map<TopicConfig, (record: SinkRecord) => HandlerResult>();
+  readonly #writers = new Map<TopicConfig, Writer>();
 
   constructor(library: MongoDriver, context: SinkContext<SinkConfig>) {
     this.#library = library;
@@ -38,43 +40,51 @@ export class WriteBuilder {
   }
 
   /**
-   * Returns a record's writes. A record without any is reported as ignored or lost.
+   * Returns a record's writes. A record without any is reported as ignored.
    * @throws DataError, or ConnectorError if the record's topic has no database.
    */
   of(record: SinkRecord): Write[] {
-    const { topic, origin } = record;
+    const { topic } = record;
     const config = this.#topics.of(topic);
-    if (record.value === null && !config['delete.on.null.values']) {
-      this.#context.ignore(record, TOMBSTONE);
-      return [];
-    }
+    const isTombstone = record.value === null;
+    const deletes = config['delete.on.null.values'];
+    if (isTombstone && deletes === false) return this.#ignore(record, TOMBSTONE);
+    if (isTombstone && deletes === undefined && record.key === null) return this.#ignore(record, NO_ID);
     const collection = config.collection || topic;
     if (config.database === '') throw new ConnectorError(noDatabase(topic), { key: 'database' });
     if (/^$|^system\.|^\.|\.$|\.\.|[$\0]/.test(collection)) throw new DataError(`A collection cannot be called ${collection}.`);
-    const outcome = this.#makerOf(config)(record);
-    if (outcome === 'other') this.#context.ignore(record, NO_DOCUMENT);
-    if (outcome === 'removal')
-      this.#context.reportLoss({ ...REMOVAL, place: origin, id: `${this.#context.topicId(origin)} ${origin.partition} ${origin.offset}` });
+    const writer = this.#writers.get(config) ?? this.#newWriter(config);
+    this.#writers.set(config, writer);
+    const outcome = isTombstone ? writer.erase(record) : writer.write(record);
+    if (outcome === 'other') return this.#ignore(record, NO_DOCUMENT);
+    if (isTombstone && outcome.length === 0) return this.#ignore(record, NO_ID);
     const namespace = `${config.database}.${collection}`;
-    return typeof outcome === 'string' ? [] : outcome.map((operation) => ({ record, namespace, operation }));
+    return outcome.map((operation) => ({ record, namespace, operation }));
   }
 
-  #makerOf(config: TopicConfig): (record: SinkRecord) => HandlerResult {
-    const maker = this.#makers.get(config) ?? this.#newMaker(config);
-    this.#makers.set(config, maker);
-    return maker;
+  /** Whether the sink applies the change events of a topic, and does not store them as they are. */
+  appliesEvents(topic: string): boolean {
+    const config = this.#topics.of(topic);
+    return config['change.data.capture.handler'] !== undefined || mirrorsTables(config);
   }
 
-  #newMaker(config: TopicConfig): (record: SinkRecord) => HandlerResult {
-    const handler = HANDLERS[config['change.data.capture.handler'] ?? ''];
-    if (handler === undefined) {
-      const model = buildWriteModel(this.#library, config, this.#context);
-      return (record) => [model(record)];
-    }
+  #ignore(record: SinkRecord, cause: string): Write[] {
+    this.#context.ignore(record, cause);
+    return [];
+  }
+
+  #newWriter(config: TopicConfig): Writer {
     const documents = new DocumentConverter(this.#library);
     const ids = new IdStrategy(this.#library, { ...config, 'post.processor.chain': [] }, this.#context.name);
     const tools: HandlerTools = { documents, keyOf: (record) => ids.keyOf(record), objectIdOf: (record) => ids.objectIdOf(record) };
-    return (record) => handler(record, record.value === null ? undefined : documents.of('value', record.valueSchema, record.value), tools);
+    const handler = HANDLERS[config['change.data.capture.handler'] ?? ''];
+    if (handler !== undefined)
+      return {
+        write: (record) => handler(record, documents.of('value', record.valueSchema, record.value), tools),
+        erase: (record) => handler(record, undefined, tools),
+      };
+    const model = buildWriteModel(this.#library, config, this.#context);
+    return mirrorsTables(config) ? new Mirror(config, tools, model) : { write: (record) => [model.write(record)], erase: model.erase };
   }
 }
 

@@ -13,6 +13,8 @@ export function recordMaker(
   { config, reportLoss }: Context<SourceConfig>,
 ): (event: DocumentFields) => SourceRecord[] {
   const json = jsonWriter(library, simpleName(config['output.json.formatter']));
+  const isLookup = /^(?:default|updateLookup)$/.test(config['change.stream.full.document']);
+  const isOvertakenByDeletes = isLookup && config['publish.full.document.only.tombstone.on.delete'];
   const names = new Map<string, string>(Object.entries(JSON.parse(config['topic.namespace.map'] || '{}')));
   const topicOf = ({ db = '', coll = '' }: Readonly<Record<string, string>>) => {
     const ofDatabase = names.get(db);
@@ -34,6 +36,8 @@ export function recordMaker(
     if (operationType === 'delete' && config['publish.full.document.only.tombstone.on.delete']) return record(null);
     // An event about a whole collection never had a document, so leaving it out is no loss.
     if (documentKey === undefined) return [];
+    // A lookup finds no document after a delete, whose tombstone follows.
+    if (fullDocument === null && isOvertakenByDeletes) return [];
     reportLoss({
       kind: 'ignored',
       place: `the event for ${topic} with the key ${key}`,

@@ -37,9 +37,9 @@ export const SOURCE = {
   'startup.mode': {
     type: 'enum',
     values: ['latest', 'copy_existing', 'timestamp'],
-    default: 'latest',
+    default: null,
     importance: 'high',
-    doc: 'Where to start without an offset. `copy_existing` first writes each document as an insert.',
+    doc: 'Where to start without an offset. Default: `copy_existing`, which first writes each document as an insert.',
   },
   'startup.mode.timestamp.start.at.operation.time': {
     type: 'string',
@@ -48,7 +48,7 @@ export const SOURCE = {
       text === '' || secondsOf(text) >= 0 ? undefined : 'Expected seconds since 1970, or a time such as 2030-01-31T12:00:00Z.',
     doc: 'The start for `timestamp`, in seconds since 1970 or as ISO 8601.',
   },
-  'copy.existing': { type: 'boolean', default: false, group, doc: 'The earlier way to say `startup.mode=copy_existing`.' },
+  'copy.existing': { type: 'boolean', default: null, group, doc: 'The earlier way to choose between `copy_existing` and `latest`.' },
   'startup.mode.copy.existing.pipeline': {
     type: 'string',
     default: '[]',
@@ -75,7 +75,7 @@ export const SOURCE = {
   },
   'publish.full.document.only.tombstone.on.delete': {
     type: 'boolean',
-    default: false,
+    default: true,
     doc: 'Whether a delete is then a tombstone. Otherwise it is left out.',
   },
   'change.stream.full.document': {
@@ -141,7 +141,7 @@ export function sourceProblems(config: SourceConfig): Problem[] {
   ];
 }
 
-export function sourceWarnings(config: SourceConfig): Problem[] {
-  const key = 'publish.full.document.only.tombstone.on.delete';
-  return config['publish.full.document.only'] && !config[key] ? [{ key, message: 'Deletes are left out unless this is true.' }] : [];
+/** Whether a start without an offset copies the existing documents. */
+export function copiesExisting({ 'startup.mode': mode, 'copy.existing': copies }: SourceConfig): boolean {
+  return mode === undefined ? (copies ?? true) : mode === 'copy_existing' || copies === true;
 }

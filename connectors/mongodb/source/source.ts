@@ -2,9 +2,11 @@
  * A source that is compatible with MongoDB's own MongoSourceConnector. Its offset is a position in the initial copy or in the change
  * stream. The offset's `_id` is the resume token, as in that connector's offsets.
  */
-import { compilePattern, defineSource, type SourceBatch, type SourceContext, type Struct } from 'flotilla/connect';
+import { ConnectorError, compilePattern, defineSource, type SourceBatch, type SourceContext, type Struct } from 'flotilla/connect';
+import { untilStored } from '../../common/until-stored.ts';
 import type { DocumentFields } from '../bson.ts';
 import { capture, checkCapture, fetchClusterTime } from '../capture/capture.ts';
+import { removalWarning } from '../capture/collections.ts';
 import { History } from '../capture/history.ts';
 import { isSplit, type WatchOptions } from '../capture/watch.ts';
 import { Connection, checkOn, type MongoDriver } from '../connection.ts';
@@ -12,13 +14,14 @@ import { DocumentConverter } from '../documents.ts';
 import { accessOf, parseUri } from '../settings.ts';
 import { recordMaker } from './records.ts';
 import { describeDocument } from './row-kinds.ts';
-import { SOURCE, type SourceConfig, secondsOf, sourceProblems, sourceWarnings } from './settings.ts';
+import { copiesExisting, SOURCE, type SourceConfig, secondsOf, sourceProblems } from './settings.ts';
 
 type Context = SourceContext<SourceConfig>;
 
 const ADVICE = {
   copyAgain: 'stop the connector, reset its offsets, and use startup.mode=copy_existing',
   tooLarge: 'End pipeline with {"$changeStreamSplitLargeEvent": {}}, or leave fields out.',
+  timeSeries: { key: 'pipeline', remedy: 'Name a collection, or leave it out with a $match on ns.coll in pipeline.' },
 };
 
 export const mongodbSource = defineSource({
@@ -30,10 +33,9 @@ export const mongodbSource = defineSource({
   check: sourceProblems,
   describeRow: describeDocument,
   validate: (context) =>
-    checkOn(context, accessOf(context.config), async (connection) => [
-      ...(await checkCapture(connection, buildWatchOptions(connection.library, context.config), 'pipeline')),
-      ...sourceWarnings(context.config),
-    ]),
+    checkOn(context, accessOf(context.config), (connection) =>
+      checkCapture(connection, buildWatchOptions(connection.library, context.config), 'pipeline'),
+    ),
   checkOffset: (_, { _id, time }) =>
     /^\{\s*"_data"\s*:\s*"\w+"\s*\}$/.test(String(_id)) || /^\d{1,20}$/.test(String(time))
       ? undefined
@@ -46,8 +48,21 @@ export const mongodbSource = defineSource({
       const watch = buildWatchOptions(connection.library, config);
       const recordsOf = recordMaker(connection.library, context);
       const stored = context.offset(partition) ?? (yield* moveOffset(context, connection, watch, partition));
-      for await (const { events, position } of capture(context, connection, watch, stored, () => firstOffset(config, connection)))
-        yield { records: events.flatMap(recordsOf), partition, offset: position };
+      // Whole events show a removal to their readers. Bare documents cannot, so their topic would keep the removed ones.
+      const refusalAt = (position: Struct | undefined) =>
+        config['publish.full.document.only'] ? removalWarning(watch, position?.['removed']?.toString()) : undefined;
+      const earlier = refusalAt(stored);
+      if (earlier !== undefined) throw new ConnectorError(earlier);
+      for await (const { events, position } of capture(context, connection, watch, stored, () => firstOffset(config, connection))) {
+        const batch = { records: events.flatMap(recordsOf), partition, offset: position };
+        const refusal = refusalAt(position);
+        if (refusal === undefined) {
+          yield batch;
+          continue;
+        }
+        yield* untilStored(context, batch);
+        throw new ConnectorError(refusal);
+      }
     } finally {
       connection.close();
     }
@@ -110,8 +125,7 @@ async function firstOffset(config: SourceConfig, connection: Connection): Promis
     const seconds = Math.max(1, secondsOf(config['startup.mode.timestamp.start.at.operation.time']));
     return { time: String(BigInt(seconds) << 32n) };
   }
-  const copies = config['startup.mode'] === 'copy_existing' || config['copy.existing'];
-  return { time: await fetchClusterTime(connection), ...(copies && { copy: 'true' }) };
+  return { time: await fetchClusterTime(connection), ...(copiesExisting(config) && { copy: 'true' }) };
 }
 
 function partitionName({ 'offset.partition.name': name, 'connection.uri': uri, database, collection }: SourceConfig): string {

@@ -104,3 +104,9 @@ export interface SinkRecord extends ConnectRecord {
   /** Set if a transform has dropped or replaced a part of the topic's key. Only a sink with `keepsTables` or a `sweep` is told. */
   readonly isRekeyed?: true | undefined;
 }
+
+/**
+ * The header with which `mongodb-changes` marks the records of a document whose `_id` another document has too, but for its type. Whatever
+ * makes table rows of the documents must refuse them.
+ */
+export const TWIN_ID_HEADER = '__flotilla.twin-id';

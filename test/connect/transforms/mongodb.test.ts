@@ -1,7 +1,7 @@
 /** Where the transforms for MongoDB's events go beyond Debezium's. test/connectors/mongodb/debezium compares the rest with the original. */
 import { describe, expect, it } from 'vitest';
 import type { ConnectRecord, Struct } from '../../../src/connect/api/record.ts';
-import { plainJson } from '../../../src/connect/index.ts';
+import { plainJson, TWIN_ID_HEADER } from '../../../src/connect/index.ts';
 import { configured, problemsOf } from './configured.ts';
 
 const event = (value: Struct) => ({ key: { id: '1' }, value: { before: null, after: null, op: 'c', source: { db: 'shop' }, ...value } });
@@ -39,14 +39,10 @@ describe('ExtractNewDocumentState', () => {
     },
   );
 
-  it('warns of a topic whose ids are both numbers and strings of digits', () => {
-    const apply = unwrap();
-    const insert = (topic: string, id: string) => apply({ ...event({ after: `{"_id": ${id}}` }), topic, key: { id } });
-    for (const id of ['1', '{"$numberLong": "2"}', '"a"', '{"$oid": "000000000000000000000001"}']) insert('a', id);
-    insert('b', '"1"');
-    expect(apply.warnings.size).toBe(0);
-    insert('a', '"1"');
-    expect([...apply.warnings.values()]).toEqual([expect.stringContaining('The documents of a have both numbers and strings')]);
+  it('refuses the events and the tombstone of a document whose id has a twin', () => {
+    const headers = [{ key: TWIN_ID_HEADER, value: 'true' }];
+    for (const record of [event({ after: '{"_id": 1}' }), event({ op: 'd' }), { key: { id: '1' }, value: null }])
+      expect(() => unwrap()({ ...record, headers })).toThrow('one row for both');
   });
 
   it('refuses two fields that get the same name', () => {
@@ -80,10 +76,8 @@ describe('ExtractNewDocumentState', () => {
     expect(apply.losses.map(({ kind }) => kind)).toEqual(['ignored', 'ignored', 'lost']);
   });
 
-  it("counts a timestamp's counter, which it leaves out", () => {
-    const apply = unwrap();
-    expect(apply(event({ after: '{"at": {"$timestamp": {"t": 2, "i": 7}}}' }))?.value).toEqual({ at: 2_000 });
-    expect(apply.losses).toMatchObject([{ kind: 'ignored', unit: 'value' }]);
+  it('keeps the counter of an internal timestamp', () => {
+    expect(unwrap()(event({ after: '{"at": {"$timestamp": {"t": 2, "i": 7}}}' }))?.value).toEqual({ at: { time: 2_000, increment: 7 } });
   });
 
   it('passes a heartbeat on, and refuses an event of a table', () => {

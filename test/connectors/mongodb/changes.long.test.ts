@@ -1,4 +1,5 @@
 import type { GivenConfig } from 'flotilla/connect/testing';
+import { ObjectId } from 'mongodb';
 import { expect, it } from 'vitest';
 import { mongodbChanges, mongodbSink } from '../../../connectors/mongodb/index.ts';
 import { describeSourceFaults } from '../faults.ts';
@@ -164,6 +165,52 @@ it.each([
   await rows.updateOne({ _id: 1 }, { $set: { at: new Date(5) } });
   await has('r:1', 'u:1');
   expect(JSON.parse((await values(topic))[1] ?? '')).toMatchObject({ after, updateDescription: { updatedFields } });
+});
+
+it.each([
+  [1, '1'],
+  ['7.5', 7.5],
+  [new ObjectId('0123456789abcdef01234567'), '0123456789abcdef01234567'],
+])('the transform stops before the ids %j and %j share a row, also after a restart', async (first, twin) => {
+  const { rows, create, connect, cluster, topic, setState } = await setUp();
+  await rows.insertMany([{ _id: first as never }, { _id: 2 }, { _id: '3' }, { _id: new ObjectId() as never }]);
+  await create({ transforms: 'row', 'transforms.row.type': 'ExtractNewDocumentState' });
+  await cluster.records(topic, { count: 4 });
+  await setState('STOPPED');
+  await rows.insertOne({ _id: twin });
+  await connect.ask((all, call) => all.setState('c', 'RUNNING', call));
+  expect(await connect.failure('c')).toContain('one row for both');
+});
+
+it.each([
+  [{}, ['r:1', 'd:1', 'tombstone:1']],
+  [{ 'capture.mode.full.update.type': 'lookup' }, ['r:1', 'u:1', 'd:1', 'tombstone:1']],
+])('an update that a delete has overtaken, with %j', async (more, expected) => {
+  const { rows, create, has, setState } = await setUp();
+  await rows.insertOne({ _id: 1 });
+  await create(more);
+  await has('r:1');
+  await setState('STOPPED');
+  await rows.updateOne({ _id: 1 }, { $set: { n: 1 } });
+  await rows.deleteOne({ _id: 1 });
+  await setState('RUNNING');
+  await has(...expected);
+});
+
+it('a collection that an edit adds gets its documents', async () => {
+  const { rows, name, create, has } = await setUp();
+  await rows.insertOne({ _id: 1 });
+  await create({ 'collection.include.list': `${name}.other` });
+  await create({ 'collection.include.list': `${name}.other,${name}.rows` });
+  await has('r:1');
+});
+
+it('a time series is refused unless the lists leave it out', async () => {
+  const { config, database, name, problems } = await setUp();
+  await database.createCollection('readings', { timeseries: { timeField: 'at' } });
+  expect(await problems(config)).toMatch(`collection.exclude.list: MongoDB has no change stream for the time series ${name}.readings.`);
+  expect(await problems({ ...config, 'collection.exclude.list': `${name}.readings` })).toBe('');
+  await database.dropCollection('readings');
 });
 
 it('validation names what is wrong', async () => {

@@ -40,6 +40,7 @@ async function start() {
     'connection.uri': uri,
     database: 'shop',
     collection: 'rows',
+    'startup.mode': 'latest',
     'errors.tolerance': 'all',
   };
   await connect.create('c', config);

@@ -89,6 +89,47 @@ describe('ids', () => {
   });
 });
 
+describe('without delete.on.null.values', () => {
+  const VIEW = { 'flotilla.view': 'v' };
+  const CAPTURED = { '__debezium.context.connectorName': 'any' };
+  const withHeaders = (headers: Sent['headers'], records: readonly Sent[]) => records.map((each) => ({ ...each, headers }));
+  const event = (connector: string, op: string, after: unknown) => ({ op, source: { connector }, after });
+
+  it.each([
+    [{}, { _id: 1 }],
+    [{ 'document.id.strategy': 'FullKeyStrategy' }, { _id: 1 }],
+    [{ 'document.id.strategy': 'ProvidedInKeyStrategy' }, {}],
+    [{ 'document.id.strategy': 'ProvidedInValueStrategy' }, { _id: 1 }],
+  ])('a tombstone deletes the document that its key identifies, with %j', async (keys, value) => {
+    const { found } = await run(keys, [record({ _id: 1 }, value), record({ _id: 2 }, { _id: 2 }), record({ _id: 1 }, null)], {
+      records: 3,
+    });
+    expect(await found()).toEqual([{ _id: 2 }]);
+  });
+
+  it("a view's rows are kept by their whole keys, and other keyed records are appended", async () => {
+    const records = [record({ k: null }, { n: 1 }), record({ k: 2 }, { n: 2 }), record({ k: null }, { n: 3 }), record({ k: 2 }, null)];
+    expect(await (await run({}, withHeaders(VIEW, records), { records: 4 })).found()).toEqual([{ _id: { k: null }, n: 3 }]);
+    expect(await (await run({}, records.slice(0, 3), { records: 3 })).found({ _id: 0 })).toEqual([{ n: 1 }, { n: 2 }, { n: 3 }]);
+  });
+
+  it('change events are applied, and a tombstone alone deletes only its own document', async () => {
+    const documents = ['1', '"1"'].map((id) => record({ id }, event('mongodb', 'c', `{"_id": ${id}}`)));
+    const ofDocuments = await run({}, withHeaders(CAPTURED, [...documents, record({ id: '1' }, null)]), { records: 3 });
+    expect(await ofDocuments.found()).toEqual([{ _id: '1' }]);
+    const rows = [1, 2, 2].map((id, n) => record({ id }, event('mysql', 'c', { id, n })));
+    const ofRows = await run({}, withHeaders(CAPTURED, [...rows, record({ id: 1 }, null)]), { records: 4 });
+    expect(await ofRows.found()).toEqual([{ _id: { id: 2 }, n: 2 }]);
+  });
+
+  it.each([{}, { 'document.id.strategy': 'ProvidedInValueStrategy' }])('a row whose _id is not its key is bad, with %j', async (keys) => {
+    const { found } = await run({ ...keys, 'key.converter': 'JsonConverter' }, withHeaders(VIEW, [record({ k: 1 }, { _id: 7, k: 1 })]), {
+      deadLetters: 1,
+    });
+    expect(await found()).toEqual([]);
+  });
+});
+
 describe('write models', () => {
   it('InsertOneDefaultStrategy tells a repeat from another document with the same id', async () => {
     const records = [
@@ -153,7 +194,7 @@ describe('handlers', () => {
     await until(async () => expect(await collection.find().sort({ _id: 1 }).toArray()).toEqual(expected));
   });
 
-  it('count an update without its document, and a dropped collection', async () => {
+  it('count an update without its document, and refuse a dropped collection', async () => {
     const events = [
       { operationType: 'update', documentKey: { _id: 1 }, fullDocument: null, updateDescription: { updatedFields: { a: 1 } } },
       { operationType: 'drop' },
@@ -163,10 +204,10 @@ describe('handlers', () => {
     const { found, losses } = await run(
       keys,
       events.map((event) => record(null, event)),
-      { records: 2, deadLetters: 1 },
+      { records: 1, deadLetters: 2 },
     );
     expect(await found()).toEqual([]);
-    await losses('lost records in 1 gap', 'skipped 1 value', 'sent 1 record to its dead letter topic');
+    await losses('skipped 1 value', 'sent 2 records to its dead letter topic');
   });
 
   it("apply Debezium's events of MongoDB, of each release", async () => {
@@ -227,7 +268,8 @@ describe('overrides', () => {
     expect(await problems(own('max.batch.size', 'many'))).toMatch(/^topic.override.records.max.batch.size: Expected a whole number/);
     expect(await problems(own('colection', 'a'))).toMatch(/^topic.override.records.colection: Expected topic.override.TOPIC.KEY/);
     expect(await problems(own('timeseries.timefield', 'a'))).toContain('This key is not supported');
-    expect(await problems(own('delete.on.null.values', 'true'))).toMatch(/^topic.override.records.delete.on.null.values: A tombstone/);
+    const history = { ...own('delete.on.null.values', 'true'), 'document.id.strategy': 'UuidStrategy' };
+    expect(await problems(history)).toMatch(/^topic.override.records.delete.on.null.values: A tombstone/);
     expect(await problems({ ...own('database', 'a'), database: '' })).toBe('');
     expect(await problems({ ...own('database', 'a'), database: '', topics: 'records,other' })).toContain('other has no database');
     expect(await problems({ ...config, database: '' })).toMatch(/^database: This key is required/);

@@ -168,5 +168,5 @@ it('validation warns of the keys by which a copy can differ', async () => {
   expect(await warned({})).toEqual([]);
   expect(await warned({ 'connection.uri': `${config['connection.uri']}&w=1` })).toEqual(['connection.uri']);
   expect(await warned({ 'document.id.strategy': 'KafkaMetaDataStrategy' })).toEqual(['document.id.strategy']);
-  expect(await warned({ 'document.id.strategy': 'FullKeyStrategy' })).toEqual(['delete.on.null.values']);
+  expect(await warned({ 'document.id.strategy': 'FullKeyStrategy' })).toEqual([]);
 });

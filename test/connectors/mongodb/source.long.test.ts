@@ -215,27 +215,43 @@ it.each([
   ['rows', 'rows', 'other'],
   ['rows', 'other', 'rows'],
   ['', 'rows', 'other'],
-])('with collection=%s, the source warns when %s is renamed to %s', async (collection, from, to) => {
+])('with collection=%s, a source of documents stops when %s is renamed to %s', async (collection, from, to) => {
   const { config, database, topic } = prepare();
   for (const name of ['rows', 'other']) await database.collection(name).insertOne({});
-  const { connect, cluster, until, task, losses } = await startConnect({ plugins: [mongodbSource] });
+  const { connect, cluster } = await startConnect({ plugins: [mongodbSource] });
   await connect.create('c', { ...config, collection, 'publish.full.document.only': true, 'errors.tolerance': 'all' });
   await cluster.records(topic, { count: 1 });
   await database.renameCollection(from, to, { dropTarget: true });
-  await until(async () => expect((await task())?.warnings).toEqual([expect.stringContaining(`${topic} was dropped, renamed`)]));
-  await losses('lost records in 1 gap');
+  expect(await connect.failure('c')).toContain(`${topic} was dropped, renamed`);
+  expect(await connect.offsets('c')).toMatchObject([{ offset: { removed: topic } }]);
 });
 
-it('creation and the status say if no changes can come, and creation if deletes are left out', async () => {
+it('creation and the status say if no changes can come', async () => {
   const { config, database, rows } = prepare();
   await database.createCollection('view', { viewOn: 'rows' });
   const { connect, problems, until, task } = await startConnect({ plugins: [mongodbSource] });
   expect(await problems({ ...config, collection: 'view' })).toMatch(/^collection: .* is a view/);
   const { warnings } = await connect.create('c', { ...config, 'publish.full.document.only': true });
-  expect(warnings.map(({ key }) => key)).toEqual(['collection', 'publish.full.document.only.tombstone.on.delete']);
+  expect(warnings.map(({ key }) => key)).toEqual(['collection']);
   await until(async () => expect((await task())?.warnings).toEqual([expect.stringContaining('does not exist')]));
   await rows.insertOne({});
   await until(async () => expect((await task())?.warnings).toBeUndefined());
+});
+
+it('a time series is refused, also a later one, unless the pipeline leaves it out', async () => {
+  const { config, database, rows, topic } = prepare();
+  const whole = { ...config, collection: '' };
+  await rows.insertOne({});
+  const { connect, cluster, problems, until, task } = await startConnect({ plugins: [mongodbSource] });
+  await connect.create('c', whole);
+  await cluster.records(topic, { count: 1 });
+  await database.createCollection('readings', { timeseries: { timeField: 'at' } });
+  const refusal = `no change stream for the time series ${database.databaseName}.readings`;
+  await until(async () => cluster.clock.advance('5s').then(async () => expect((await task())?.trace).toContain(refusal)));
+  expect(await problems(whole)).toContain(refusal);
+  expect(await problems({ ...whole, pipeline: '[{"$match": {"operationType": "insert"}}]' })).toContain(refusal);
+  expect(await problems({ ...whole, pipeline: '[{"$match": {"ns.coll": {"$ne": "readings"}}}]' })).toBe('');
+  await database.dropCollection('readings');
 });
 
 it('an event beyond 16 MiB fails the task, and is one record once the pipeline splits it', async () => {

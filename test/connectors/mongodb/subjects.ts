@@ -65,7 +65,6 @@ export function sourceOn(mongodb: Mongodb) {
       'connection.uri': uriOf(through, PLAIN_LOGIN),
       database: database.databaseName,
       collection: 'rows',
-      'startup.mode': 'copy_existing',
       'value.converter': 'StringConverter',
     };
     // biome-ignore lint/suspicious/noExplicitAny: the ids have all types

@@ -42,7 +42,7 @@ export const mongoEventRouter = defineTransform({
     const { 'table.field.event.payload': payloadName, 'table.field.event.timestamp': timeName } = config;
     // The inner router must not expand JSON text. As in Debezium, only a payload that is a document is expanded, by the code below.
     const route = eventRouter.create({ ...config, 'table.expand.json.payload': false } as never, context);
-    const structs = new DocumentStructs({ ...config, 'array.encoding': 'array' }, context);
+    const structs = new DocumentStructs({ ...config, 'array.encoding': 'array' });
     const envelopeFor = byIdentity(
       (after: Schema): Schema => ({ type: 'struct', name: '.Envelope', fields: [{ name: 'after', schema: after }] }),
     );

@@ -21,12 +21,20 @@ const REGEX: Schema = {
   fields: ['regex', 'options'].map((name) => ({ name, schema: STRING })),
 };
 
+/** One of MongoDB's internal timestamps: whole seconds, and a counter within the second. Debezium drops the counter. */
+const CLUSTER_TIME: Schema = {
+  ...optional('struct'),
+  name: 'io.debezium.mongodb.timestamp',
+  fields: [
+    { name: 'time', schema: TIMESTAMP },
+    { name: 'increment', schema: INT64 },
+  ],
+};
+
 /** A MongoDB value that is neither a document nor an array, with its Connect schema. */
 export interface Scalar {
   readonly schema: Schema;
   readonly value: Value;
-  /** True for one of MongoDB's internal timestamps whose counter is not 0. `value` has only the seconds, so the counter is lost. */
-  readonly isCut?: boolean;
 }
 
 /** Parses Extended JSON. `subject` names the text in error messages. @throws DataError */
@@ -86,7 +94,9 @@ function wrappedScalar(node: JsonObject): Scalar | undefined {
     }
     case '$timestamp': {
       const seconds = integerOf(member('t'));
-      return seconds === undefined ? undefined : { schema: TIMESTAMP, value: Number(seconds) * 1_000, isCut: integerOf(member('i')) !== 0 };
+      const counter = integerOf(member('i'));
+      if (seconds === undefined || counter === undefined) return undefined;
+      return { schema: CLUSTER_TIME, value: { time: Number(seconds) * 1_000, increment: counter } };
     }
     case '$binary': {
       const base64 = member('base64') ?? inner;

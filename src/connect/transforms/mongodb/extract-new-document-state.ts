@@ -2,7 +2,8 @@
 
 import { type JsonNode, JsonNumber, type JsonObject } from '../../../base/json/tree.ts';
 import { defineTransform, type TransformContext } from '../../api/plugin.ts';
-import type { ConnectRecord, Header, Struct } from '../../api/record.ts';
+import { type ConnectRecord, type Header, type Struct, TWIN_ID_HEADER } from '../../api/record.ts';
+import { invalidRecord } from '../../api/safe-cause.ts';
 import type { ConfigOf } from '../../api/settings.ts';
 import { ADJUSTMENTS, adjustedName } from '../avro-names.ts';
 import { envelopeOf } from '../change-event.ts';
@@ -10,7 +11,6 @@ import { flattener } from '../flatten.ts';
 import { objectOf, own } from '../structs.ts';
 import { addedFieldsOf, addedHeadersOf, modeOf, UNWRAP } from '../unwrap.ts';
 import { BOOLEAN, INT64, parseDocument, parseExtended, STRING } from './extended-json.ts';
-import { createIdClashDetector } from './id-clashes.ts';
 import { DocumentStructs } from './structs.ts';
 import { applyUpdate, parseUpdate } from './updates.ts';
 
@@ -57,15 +57,15 @@ export const extractNewDocumentState = defineTransform({
     const { deletes, keepsTombstones } = modeOf(config);
     const readFields = addedFieldsOf(config);
     const headers = addedHeadersOf(config);
-    const structs = new DocumentStructs(config, context);
+    const structs = new DocumentStructs(config);
     const flatten = config['flatten.struct'] ? flattener(config['flatten.struct.delimiter'], 'value') : undefined;
-    const noteId = createIdClashDetector(context.warn);
     const keyOf = (id: JsonNode | undefined) => {
       if (id === undefined) return {};
       const { schema, value } = structs.of(new Map([['id', id]]), undefined);
       return { keySchema: schema, key: value };
     };
     return (record) => {
+      refuseTwinId(record);
       if (record.value === null)
         return keepsTombstones ? { ...record, ...keyOf(idOf(record)), headers: [...record.headers, ...headers.ofTombstone] } : null;
       const envelope = envelopeOf(record);
@@ -74,7 +74,6 @@ export const extractNewDocumentState = defineTransform({
       if (isDelete && deletes === 'drop') return null;
       const id = idOf(record);
       const keyed = { ...record, ...keyOf(id), headers: [...record.headers, ...headers.read(record.valueSchema, envelope)] };
-      noteId(record.topic, objectOf(keyed.key)?.['id']);
       if (isDelete && deletes !== 'rewrite') return { ...keyed, valueSchema: undefined, value: null };
       const document = isDelete ? parseDocument(own(envelope, 'before') ?? '{}', 'before') : afterOf(record, envelope, id, config, context);
       if (deletes === 'rewrite') document.set('__deleted', isDelete);
@@ -86,6 +85,12 @@ export const extractNewDocumentState = defineTransform({
     };
   },
 });
+
+/** @throws DataError if the source has found that another document's `_id` would become the same key in a table */
+function refuseTwinId({ headers }: ConnectRecord): void {
+  if (headers.some(({ key }) => key === TWIN_ID_HEADER))
+    throw invalidRecord`The _id differs from another document's only in its type, as 1 and "1" do, so a table would have one row for both. Give one of them another _id. Then pass their events with errors.tolerance=all, and resync the collection.`;
+}
 
 /** Parses the document's id from the record's key. Undefined if another transform has changed the key, which is then left as it is. */
 function idOf({ key }: ConnectRecord): JsonNode | undefined {

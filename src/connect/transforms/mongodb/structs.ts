@@ -3,7 +3,6 @@ import { BoundedCache } from '../../../base/cache.ts';
 import { quoted } from '../../../base/format-value.ts';
 import type { JsonNode, JsonObject } from '../../../base/json/tree.ts';
 import { put } from '../../../values/types.ts';
-import type { TransformContext } from '../../api/plugin.ts';
 import type { Field, Header, Schema, Struct, Value } from '../../api/record.ts';
 import { invalidRecord } from '../../api/safe-cause.ts';
 import { type ADJUSTMENTS, adjustedName } from '../avro-names.ts';
@@ -23,15 +22,13 @@ export interface StructOptions {
 /** Converts documents to structs. Documents of the same shape share one cached schema. */
 export class DocumentStructs {
   readonly #options: StructOptions;
-  readonly #context: TransformContext;
   /** The inferred schemas by signature. They are reused because converters cache their work by a schema's identity. */
   readonly #schemas = new BoundedCache<string, Schema>();
   /** Caches each struct schema's fields by name, so that a large array of documents does not rebuild the map for each item. */
   readonly #fields = new WeakMap<Schema, ReadonlyMap<string, Schema>>();
 
-  constructor(options: StructOptions, context: TransformContext) {
+  constructor(options: StructOptions) {
     this.#options = options;
-    this.#context = context;
   }
 
   /**
@@ -68,7 +65,6 @@ export class DocumentStructs {
 
   #valueOf(node: JsonNode, schema: Schema): Value {
     const scalar = scalarOf(node);
-    if (scalar?.isCut) this.#reportCut();
     if (typeof scalar?.value === 'bigint' && schema.type === 'double') throw mixedTypesError('An array');
     if (scalar !== undefined || node === null) return scalar?.value ?? null;
     if (schema.type === 'array') return (node as JsonNode[]).map((item) => this.#valueOf(item, schema.items as Schema));
@@ -88,16 +84,6 @@ export class DocumentStructs {
 
   #nameOf(given: string): string {
     return adjustedName(given, this.#options['field.name.adjustment.mode'], false);
-  }
-
-  #reportCut(): void {
-    this.#context.reportLoss({
-      kind: 'ignored',
-      unit: 'value',
-      place: 'a document',
-      cause: "One of MongoDB's internal timestamps became a time in whole seconds, without its counter.",
-      remedy: "To keep the counter, read the change event's text without this transform.",
-    });
   }
 }
 

@@ -18,8 +18,8 @@ import { DELETE, eventMembersOf, isChangeEvent, rowTypeOf, setsRow, TRUNCATE } f
 const NO_EVENT = 'The value is not a change event.';
 const TRUNCATED = 'It says that the table was truncated, but not which rows it had. They stay until you run `flotilla connect resync`.';
 const NO_DOCUMENT =
-  'It is an update without the document. That is harmless if the document was deleted before the connector read the update. ' +
-  "Otherwise set the connector's capture.mode to change_streams_update_full, and run `flotilla connect resync`.";
+  'It is an update without the document. ' +
+  "Leave the connector's capture.mode and capture.mode.full.update.type at their defaults, and run `flotilla connect resync`.";
 const PLANNED_TOO_EARLY =
   'It is a change event, but its topic was empty when the query began, so the query does not know the columns of the table. ' +
   'Start the query again, or use a materialized view, which finds the columns by itself.';
