@@ -83,6 +83,16 @@ describe.each(['Kafka', 'Flotilla'] as const)('from %s', (kind) => {
     expect((await client.admin.listTopics()).map(({ name }) => name).filter((name) => name.includes('late'))).toEqual(['east.late']);
   });
 
+  it('a copy keeps records as long as the defaults of the other brokers do', async () => {
+    const keeping = await startOther(opened, kind, ['log.retention.ms=-1']);
+    const { create, produce, has, client } = await start(keeping);
+    const topic = await keeping.newTopic();
+    await produce(topic, ['a']);
+    await create(topic);
+    await has(topic, ['a']);
+    expect((await client.admin.describeTopic(topic)).configs).toEqual({ 'retention.ms': '-1' });
+  });
+
   it('aborted and open transactions are left out, and groups get their exact places', async () => {
     const { create, has, until, unread, connect } = await start(other);
     const topic = await other.newTopic();

@@ -25,7 +25,7 @@ const OAUTH = [
 ];
 
 /** The broker tells the connector's listener to use the address of a forwarder, so that a test can put its own link in between. */
-export async function startOther(opened: AsyncDisposableStack, kind: Kind) {
+export async function startOther(opened: AsyncDisposableStack, kind: Kind, moreSettings: readonly string[] = []) {
   const own = await freePorts(4);
   const controller = own + 1;
   const port = own + 2;
@@ -40,6 +40,7 @@ export async function startOther(opened: AsyncDisposableStack, kind: Kind) {
     `listener.name.mirror.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required ${users};`,
     'authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer',
     'super.users=User:mirror;User:ANONYMOUS',
+    ...moreSettings,
   ];
   const broker = opened.use(kind === 'Kafka' ? await RealKafka.start([...settings, ...OAUTH]) : await startFlotilla(settings));
   let through = port;
