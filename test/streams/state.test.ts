@@ -1,6 +1,7 @@
 /** Keys, values, stores and trees, against simple models. */
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { LocalState } from '../../src/streams/runtime/local-state.ts';
 import { AFTER_ALL, MemoryDisk, withPrefix } from '../../src/streams/state/disk.ts';
 import { computedKeys, splitWindowId, timeAt, timeText, windowId } from '../../src/streams/state/keys.ts';
 import { LocalStore } from '../../src/streams/state/local-store.ts';
@@ -221,6 +222,26 @@ test('a time queue gives what is due, by time and then in the order of arrival',
   queue.push(5, 'early');
   drain(5, 5);
   expect(taken).toEqual(['#1', '#0', '#2', 'early']);
+});
+
+test('local state is purged once its deadline has passed, and only after a change', async () => {
+  let nowMs = 0;
+  const purges: number[] = [];
+  const disk = Object.assign(new MemoryDisk(), { purge: async () => void purges.push(nowMs) });
+  const open = () => LocalState.open(disk, { wallMs: () => nowMs, monotonicMs: () => nowMs }, 1e6);
+  let state = await open();
+  const purgeAt = (ms: number, deadlineMs = 100) => {
+    nowMs = ms;
+    return state.purge(deadlineMs);
+  };
+  for (const ms of [0, 99, 100, 300]) await purgeAt(ms);
+  await state.use(['a/0'], async ([store]) => {
+    store!.checkpoint = { topicId: 'id', offsets: { 0: 1 }, atMs: 0 };
+  });
+  await purgeAt(400);
+  state = await open();
+  for (const ms of [500, 8 * 86_400_000]) await purgeAt(ms, Number.POSITIVE_INFINITY);
+  expect(purges).toEqual([100, 400, 8 * 86_400_000]);
 });
 
 describe('a local store', () => {

@@ -9,7 +9,7 @@ const KEEP_UNUSED_MS = 600_000;
 const MAX_PURGE_INTERVAL_MS = 7 * 86_400_000;
 /** After a purge, the next one waits this many times as long as it took, so that a large state is not rewritten all the time. */
 const PURGE_REST = 10;
-/** The disk's key for the time of the last purge. */
+/** The disk's key for the time of the last purge, or of the disk's first use. */
 const PURGED_AT = 'p';
 
 /** Owns the instance's local stores. A store has one user at a time: {@link use} queues the others. */
@@ -97,7 +97,9 @@ export class LocalState {
     if (this.#disk.purge === undefined) return;
     const nowMs = Math.floor(this.#clock.wallMs());
     const startedMs = this.#clock.monotonicMs();
-    const elapsedMs = Math.abs(nowMs - Number(this.#disk.get(PURGED_AT) ?? 0));
+    const purgedAt = this.#disk.get(PURGED_AT);
+    if (purgedAt === undefined) return this.#disk.write([[PURGED_AT, String(nowMs)]]);
+    const elapsedMs = Math.abs(nowMs - Number(purgedAt));
     if (elapsedMs < Math.min(deadlineMs, MAX_PURGE_INTERVAL_MS) || startedMs < this.#restsUntilMs) return;
     const checkpoints = JSON.stringify(Array.from(this.#stores.values(), ({ checkpoint }) => checkpoint));
     if (checkpoints === this.#purgedCheckpoints) return;
