@@ -28,7 +28,7 @@ test("the manual's rights are enough, and a missing one stops the instance", asy
     const [user = '', operations = '', ...resources] = line.split(' ');
     return root.admin.acls.create(aclsOf({ user, operations, resources }));
   };
-  for (const line of [...lines, 'shipping read topic:in', 'shipping describe topic:out']) await grant(line);
+  for (const line of [...lines, 'shipping read,describe-configs topic:in', 'shipping describe topic:out']) await grant(line);
   const [input, output] = ['in', 'out'].map((name) => defineTopic(name, { key: string(), value: json<number>() }));
   for (const name of ['in', 'out']) await root.admin.createTopic({ name, partitions: 1 });
   await root.producer().send(input!, { key: 'a', value: 1 });

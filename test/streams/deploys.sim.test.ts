@@ -169,12 +169,13 @@ describe('a deploy', () => {
 });
 
 test.each([
-  ['are missed with a warning', undefined, 0],
-  ['are all read first with a time of 0', () => 0, 1],
-])('rows behind a row with a later time %s', async (_, time, joined) => {
+  ['are found if the table had them at the first start', false, 1],
+  ['are missed with a warning in a later backlog', true, 0],
+])('rows behind a row with a later time %s', async (_, hasRun, joined) => {
   const { instances, client } = await begin(
-    defineStreams('app', (from) => from.stream(events).join('j', from.table(rows, { time }), Number).to(out)),
+    defineStreams('app', (from) => from.stream(events).join('j', from.table(rows), Number).to(out)),
   );
+  if (hasRun) await instances.start(1).then(() => instances.stop(1));
   const producer = client.producer();
   await producer.send(rows, { key: 'a', value: 1, timestamp: 60_000 });
   await producer.send(rows, { key: 'a', value: 2, timestamp: 1_000 });

@@ -215,17 +215,30 @@ test('a replay gives the live results of steps that depend on the order, also wi
   expect(resultsOf('replay')).toEqual(resultsOf('live'));
 });
 
-test('input that was deleted before it was read stops the application, or is counted if it skips', async () => {
-  const { instances, client, send } = await begin(counting());
+/** Leaves the application stopped, with two records deleted that it has not read. */
+async function loseInput(options?: StreamsOptions) {
+  const { instances, client, send } = await begin(counting(options));
   await send(1, 1_000);
   await instances.start(1);
   await cluster.clock.advance('1s');
   await instances.stop(1);
   await send(1, 1_001, 1_002, 1_003, 2_000);
   await client.admin.deleteRecords([{ topic: 'events', partition: 1, before: 3 }]);
-  const { ended } = await instances.start(2);
+  return { instances, client };
+}
+
+test('input that was deleted before it was read stops the application, until its offset is reset', async () => {
+  const { instances, client } = await loseInput();
+  const { ended } = await instances.start(1);
   await expect(cluster.clock.waitedFor(ended)).rejects.toThrow(/offsets 1 to 2 of events-1 .* group reset app --topic events\/1 --to 3/);
-  const instance = await instances.start(1, counting({ onError: 'skip' }));
+  await client.admin.groups.resetOffsets('app', [{ topic: 'events', partition: 1, offset: 3 }]);
+  await instances.start(2);
+  expect(await countsAfter('4s')).toEqual({ 1000: 2 });
+});
+
+test('an application that skips bad records counts and logs such input', async () => {
+  const { instances } = await loseInput({ onError: 'skip' });
+  const instance = await instances.start(1);
   expect(await countsAfter('4s')).toEqual({ 1000: 2 });
   expect(instance.tasks.filter(({ lost }) => lost !== 0)).toMatchObject([{ task: 'events/1', lost: 2 }]);
   expect(instances.logged('streams.input-lost')).toMatchObject([{ fields: { topic: 'events', partition: 1, from: 1, to: 3 } }]);

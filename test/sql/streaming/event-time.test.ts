@@ -1,6 +1,8 @@
 /** The defaults of joins and windows, for rows that come out of order. */
 import { expect, it } from 'vitest';
-import { type Input, outcome, results, SHOP } from './run.ts';
+import type { Plan } from '../../../src/sql/plan/steps.ts';
+import { timeFlawsOf } from '../../../src/sql/plan/time-flaws.ts';
+import { folded, type Input, outcome, results, SHOP } from './run.ts';
 
 const HOUR = 3_600_000;
 const DEFAULT = `SET 'flotilla.sql.dialect' = 'postgresql'; ${SHOP}`;
@@ -34,6 +36,15 @@ it('EMIT FINAL needs a grace', async () => {
   expect((await outcome(KSQLDB + final)).error).toBeUndefined();
 });
 
+it.each([
+  ['a window', counts('TUMBLING (SIZE 1 HOUR)'), counts('TUMBLING (SIZE 1 HOUR, GRACE PERIOD 24 HOURS)')],
+  ['a join', paid('1 HOUR', 'INNER'), paid('1 HOUR GRACE PERIOD 24 HOURS', 'INNER')],
+])('a row that is late for %s stops the query, unless it states the grace', async (_, implied, stated) => {
+  const inputs = [order(1, 26 * HOUR), payment(1, 26 * HOUR), order(2, 0)];
+  expect((await outcome(DEFAULT + implied, inputs)).error).toMatch(/Give the query a GRACE PERIOD/);
+  expect(await results(DEFAULT + implied + stated.replace('CREATE', 'CREATE OR REPLACE'), inputs)).toHaveLength(1);
+});
+
 it("a late row joins the table's row of its own time", async () => {
   const join =
     "CREATE STREAM out AS SELECT name, id, city FROM orders JOIN (SELECT * FROM customers WHERE city <> '') c ON customer = name;";
@@ -44,4 +55,23 @@ it("a late row joins the table's row of its own time", async () => {
     ['Rome', 'Oslo'],
     ['Rome', 'Rome'],
   ]);
+});
+
+it('a FULL JOIN of tables stops where two keys with a null would match', async () => {
+  const groups = (name: string) => `(SELECT customer, COUNT(*) AS n FROM ${name} GROUP BY customer)`;
+  const join = `CREATE TABLE out AS SELECT ROWKEY, o.n, p.n FROM ${groups('orders')} o FULL JOIN ${groups('payments')} p ON o.customer = p.customer;`;
+  expect(Object.keys(folded(await results(DEFAULT + join, [order(1, 0), payment(1, 0)])))).toHaveLength(2);
+  expect((await outcome(DEFAULT + join, [['orders', 1, { amount: 1 }], payment(1, 0)])).error).toMatch(/holds a null/);
+});
+
+it("finds the flaws of a plan with ksqlDB's defaults", () => {
+  const planOf = (step: object) => ({ root: step }) as Plan;
+  const source = (kind: string) => ({ input: { kind: 'source', source: { kind } } });
+  const join = (right: string, more: object) =>
+    planOf({ kind: 'join', type: 'left', left: source('STREAM'), right: source(right), ...more });
+  const final = planOf({ kind: 'aggregate', ...source('STREAM'), window: { sizeMs: 1, graceMs: 0, isFinal: true } });
+  const flawed = [join('STREAM', { within: { isEager: true } }), join('TABLE', {}), final];
+  const right = [join('STREAM', { within: { isEager: false } }), join('TABLE', { keepsVersions: true })];
+  expect([...flawed, ...right].map((plan) => timeFlawsOf(plan, '').length)).toEqual([1, 1, 1, 0, 0]);
+  expect(timeFlawsOf(final, 'GRACE PERIOD 0 SECONDS')).toEqual([]);
 });
