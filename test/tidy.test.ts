@@ -428,6 +428,9 @@ describe('the house is in order', () => {
       'sql/views/run/operator.ts',
       'sql/views/run/temporal-filter.ts',
       'streams/merge/merge.ts',
+      // The deadline of an erasure must outlast a restart. A clock that jumps ahead makes old records late, but changes no result.
+      'streams/operators/row-versions.ts',
+      'streams/runtime/local-state.ts',
       'streams/runtime/instance.ts',
       'streams/runtime/waits.ts',
       'admin/flows/queries.ts',
