@@ -23,6 +23,11 @@ import type { Source } from './source.ts';
 /** The user for whom a statement or a query acts. */
 export type Owner = Caller;
 
+/** Whether two owners are one account, from whatever hosts they have called. */
+export function isSameUser(one: Owner, other: Owner): boolean {
+  return one.principal === other.principal && one.stamp === other.stamp;
+}
+
 /** The pending repair of a table's topic, which has the results of an earlier query or plan. */
 export interface TopicRepair {
   /** True if the query is new, so that none of the topic's rows is its own. Otherwise it has replaced a query, and kept its state. */

@@ -1,9 +1,12 @@
 /** Decides what becomes of the records that a result's topic already has, when a query is created or replaced. */
 import type { PersistentQuery, TopicRepair } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
+import { SqlError } from '../errors.ts';
 import { changesOf } from '../plan/replacement.ts';
 import { type Plan, stepsOf } from '../plan/steps.ts';
 import type { StatementContext } from './context.ts';
+import { FORCE_ADVICE, findLoss } from './history.ts';
+import { OFFSET_RESET } from './settings.ts';
 import { hasRecords } from './storage.ts';
 
 /** The repair that must precede the query, and what the user must know about the records that stay. */
@@ -13,6 +16,36 @@ export interface EarlierResults {
 }
 
 export const OTHER_TOPIC_ADVICE = 'Choose another KAFKA_TOPIC, or delete the topic first.';
+
+/**
+ * Refuses a new query that would spoil the results which an earlier one has left in its topic. `streams` are those that it reads from
+ * their beginning.
+ */
+export async function checkTakeover({ name, kind, topic }: Source, streams: readonly Source[], context: StatementContext): Promise<void> {
+  const { catalog, topics } = context;
+  const isShared = [...catalog.sources.values()].some((other) => other.topic === topic && other.name !== name);
+  // DROP TABLE gives up the table's rows, but TERMINATE does not.
+  const isDropped = kind === 'TABLE' && !catalog.sources.has(name);
+  if (isShared || isDropped || !(await hasRecords(topic, topics))) return;
+  for (const stream of streams) {
+    if (kind === 'STREAM' && (await hasRecords(stream.topic, topics))) {
+      const problem = `The topic ${topic} has records already, and a new query would write those of ${stream.name} again.`;
+      const advice = `To write only new ones, SET '${OFFSET_RESET}' = 'latest'.`;
+      throw new SqlError(`${problem} ${OTHER_TOPIC_ADVICE} ${advice} To get both, add WITH (FORCE = TRUE).`);
+    }
+    const loss = kind === 'TABLE' ? await findLoss(stream, [], context) : undefined;
+    if (loss !== undefined)
+      throw new SqlError(`${loss} ${name} would be computed again without them, and lose its history. ${FORCE_ADVICE}`);
+  }
+}
+
+/** Refuses a table's new plan if the state that it continues from was computed with another WHERE. */
+export function checkContinuation(plan: Plan & { readonly sink: Source }, replaced: PersistentQuery): void {
+  const { name, kind } = plan.sink;
+  if (kind === 'STREAM' || !changesOf(replaced.plan, plan).changesInput) return;
+  const problem = `The new WHERE would apply only to new records, and ${name} would still count those that the old one let pass.`;
+  throw new SqlError(`${problem} ${FORCE_ADVICE} To compute all rows again, drop ${name} and create it again.`);
+}
 
 /** For a new query, whose topic may have the results of one that was dropped or terminated. */
 export async function planTakeover(plan: Plan & { readonly sink: Source }, context: StatementContext): Promise<EarlierResults> {
@@ -36,15 +69,12 @@ export async function planTakeover(plan: Plan & { readonly sink: Source }, conte
 export function planContinuation(plan: Plan & { readonly sink: Source }, replaced: PersistentQuery): EarlierResults {
   const { name, kind } = plan.sink;
   const { changesInput, changesOutput } = changesOf(replaced.plan, plan);
-  const anew = `To compute all rows again, drop ${name} and create it again.`;
   if (kind === 'STREAM') {
     const message = `The change applies only to new records. Those that ${name} has stay as they were written.`;
     return { repair: undefined, warnings: changesInput || changesOutput ? [{ message }] : [] };
   }
   const windows = stepsOf(plan.root).flatMap((step) => (step.kind === 'aggregate' && step.window) || []);
   const messages: string[] = [];
-  if (changesInput)
-    messages.push(`The new WHERE applies only to new records. ${name} still counts those that the old one let pass. ${anew}`);
   // The store of a query with EMIT FINAL also has the open windows, which must not be written yet.
   const isRepairable = !windows.some(({ isFinal }) => isFinal);
   if (changesOutput && windows.length > 0)

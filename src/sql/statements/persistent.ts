@@ -1,7 +1,7 @@
 /** CREATE … AS SELECT and INSERT INTO … SELECT. */
 
 import type { QueryWarning } from '../../contracts/sql-http.ts';
-import { edits } from '../catalog/catalog.ts';
+import { edits, isCreator, isSameUser, type PersistentQuery } from '../catalog/catalog.ts';
 import { columnsIn, layoutOf, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import type { Dialect } from '../expressions/checked.ts';
@@ -18,7 +18,8 @@ import { openEncoder } from '../topology/encoder.ts';
 import { isSameType } from '../types.ts';
 import { withLoadedLookups } from './backlog.ts';
 import type { CatalogChange, NewTopic, StatementContext } from './context.ts';
-import { planContinuation, planTakeover } from './earlier-results.ts';
+import { isSameDefinition, jsonWithout } from './definitions.ts';
+import { checkContinuation, checkTakeover, planContinuation, planTakeover } from './earlier-results.ts';
 import { errorHandlingOf } from './error-handling.ts';
 import { fitToSink } from './insert-select.ts';
 import { checkReplacement, commandIdOf, findExisting, newQuery, requireControl, skipExisting } from './lifecycle.ts';
@@ -147,6 +148,9 @@ export async function startQuery(statement: PersistentStatement, context: Statem
   const { plan, missing, warnings: ofPlan } = await prepare(statement, context, 'write');
   const { sink } = plan;
   const replaced = existing && catalog.creatorOf(name);
+  const commandId = commandIdOf(sink.kind, name, 'create');
+  const same = findSameQuery(statement, plan, context);
+  if (same !== undefined) return { edits: [], commandId, queryId: same.id, message: `The query ${same.id} has this definition already.` };
   if (existing !== undefined) checkReplacement(existing, sink, context, true);
   const lost = replaced && stateLostBy(replaced.plan, plan);
   if (lost !== undefined)
@@ -161,6 +165,11 @@ export async function startQuery(statement: PersistentStatement, context: Statem
   };
   const read = sourcesOf(plan.root);
   const isTakeover = statement.kind === 'createAs' && missing === undefined;
+  if (!acceptsEarlierResults(statement, settings)) {
+    const streams = read.filter((source) => source.kind === 'STREAM' && isReadFromStart(source, settings));
+    if (replaced !== undefined) checkContinuation(plan, replaced);
+    else if (isTakeover) await checkTakeover(sink, streams, context);
+  }
   const earlier = replaced ? planContinuation(plan, replaced) : isTakeover ? await planTakeover(plan, context) : undefined;
   const warnings = [...(earlier?.warnings ?? []), ...ofPlan];
   const draft = {
@@ -170,7 +179,6 @@ export async function startQuery(statement: PersistentStatement, context: Statem
     repair: earlier?.repair,
     sources: read.flatMap((each) => (each.statement === '' ? [] : each.name)),
   };
-  const commandId = commandIdOf(sink.kind, name, 'create');
   const declared = statement.kind === 'createAs' ? [edits.source(name, { ...sink, declarer: context.owner })] : [];
   if (replaced !== undefined) {
     const edit = edits.query(replaced.id, { ...replaced, ...draft, revision: replaced.revision + 1, owner: context.owner });
@@ -200,6 +208,23 @@ export async function startQuery(statement: PersistentStatement, context: Statem
     skippedTopics: skipped.map(({ topic }) => topic),
     provision,
   };
+}
+
+/** Returns the query that the statement would only start a second time, or replace by an equal one. */
+function findSameQuery(
+  statement: PersistentStatement,
+  plan: Plan,
+  { catalog, owner, settings }: StatementContext,
+): PersistentQuery | undefined {
+  const same = catalog.writersOf(statement.target.name).find((query) => isSameDefinition(statement, query));
+  if (same === undefined || !isCreator(same)) return namedDialect(settings) === 'ksqldb' ? undefined : same;
+  const textOf = (each: Plan) => jsonWithout(each, ['statement', 'guess']);
+  return isSameUser(same.owner, owner) && textOf(same.plan) === textOf(plan) ? same : undefined;
+}
+
+/** Whether the user accepts a result that differs from the statement's SELECT, as ksqlDB always does. */
+function acceptsEarlierResults({ kind, properties }: PersistentStatement, settings: Settings): boolean {
+  return new Properties(properties, PROPERTIES[kind]).flag('FORCE') ?? namedDialect(settings) === 'ksqldb';
 }
 
 /**

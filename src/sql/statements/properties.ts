@@ -18,7 +18,7 @@ const OF_ERRORS = ['ON_ERROR', 'DEAD_LETTER_TOPIC'];
 
 export const PROPERTIES = {
   create: [...OF_CREATE, 'WINDOW_TYPE', 'WINDOW_SIZE', 'WINDOW_TIME_ZONE', 'SOURCE_CONNECTOR'],
-  createAs: [...OF_CREATE, 'TTL', ...OF_ERRORS],
+  createAs: [...OF_CREATE, 'FORCE', 'TTL', ...OF_ERRORS],
   createView: ['KAFKA_TOPIC', 'PARTITIONS', 'REPLICAS', 'VALUE_FORMAT', 'FORCE', ...OF_ERRORS],
   insertSelect: ['QUERY_ID', ...OF_ERRORS],
   control: OF_ERRORS,

@@ -1,5 +1,5 @@
 /** CREATE and DROP MATERIALIZED VIEW, and the switch that ends a replacement. */
-import { type Catalog, type CatalogEdit, edits, isCreator, type PersistentQuery } from '../catalog/catalog.ts';
+import { type Catalog, type CatalogEdit, edits, isCreator, isSameUser, type PersistentQuery } from '../catalog/catalog.ts';
 import { layoutOf, type Source, type SourceColumn } from '../catalog/source.ts';
 import { writerIn } from '../catalog/view-records.ts';
 import { SqlError } from '../errors.ts';
@@ -111,7 +111,7 @@ export async function createView(statement: CreateView, context: StatementContex
  */
 async function deployAgain(statement: CreateView, query: PersistentQuery, context: StatementContext): Promise<CatalogChange> {
   const condition = context.conditionOf?.(query) ?? 'sound';
-  const isSameOwner = query.owner.principal === context.owner.principal && query.owner.stamp === context.owner.stamp;
+  const isSameOwner = isSameUser(query.owner, context.owner);
   try {
     const prepared = await prepareView(statement, context, 'write');
     const { plan } = prepared;

@@ -120,7 +120,6 @@ it('says which earlier results stay', () =>
     await warningsOf(workers, `${SOURCES} CREATE ${sums()}`);
     await reach(cluster, { a: '1', b: '2', c: '3' });
     expect(await warningsOf(workers, `CREATE OR REPLACE ${sums()}`)).toBe('');
-    expect(await warningsOf(workers, `CREATE OR REPLACE ${sums('WHERE v > 1')}`)).toMatch(/^The new WHERE applies only to new records/);
     const second = "CREATE TABLE second WITH (KAFKA_TOPIC='OUT') AS SELECT * FROM t WHERE v > 5;";
     expect(await warningsOf(workers, second)).toMatch(/^Another query writes the topic OUT/);
     expect(await rowsIn(cluster)).toEqual({ a: '1', b: '2', c: '3' });
@@ -129,7 +128,9 @@ it('says which earlier results stay', () =>
     expect(await warningsOf(workers, stream(0))).toBe('');
     await cluster.records('EVENTS', { count: 3 });
     expect(await warningsOf(workers, stream(1))).toMatch(/^The change applies only to new records/);
-    expect(await warningsOf(workers, `DROP STREAM events; ${stream(2)}`)).toMatch(/^The topic EVENTS has records already/);
+    expect(await warningsOf(workers, `DROP STREAM events; ${stream(2).replace(' AS ', ' WITH (FORCE = TRUE) AS ')}`)).toMatch(
+      /^The topic EVENTS has records already/,
+    );
   }));
 
 it('corrects the windows that are in the state, and leaves older ones', () =>

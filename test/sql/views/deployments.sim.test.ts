@@ -142,3 +142,28 @@ it('refuses to answer from a new view that has stopped before it was built', () 
     await workers.run('RESUME CMV_V_0;');
     expect((await workers.rows('SELECT * FROM v;')).sort().join(' ')).toBe('ada,1030 bob,100');
   }));
+
+it('does nothing when a script of persistent queries runs again, and refuses what would spoil their results', () =>
+  withOrders(async ({ workers, order, expire, text }) => {
+    const table = (select: string, properties = '') => `CREATE OR REPLACE TABLE t ${properties} AS ${select};`;
+    const stream = 'CREATE OR REPLACE STREAM large AS SELECT ROWKEY, amount FROM orders WHERE amount > 500;';
+    const statements = [table(TOTALS), stream, 'INSERT INTO large SELECT ROWKEY, amount FROM orders WHERE amount < 50;'];
+    const { queryId } = await workers.run(statements[0]);
+    await workers.run(statements.slice(1).join(''));
+    expect(await text('SELECT amount FROM large')).toBe('1000 30');
+    await expire();
+    for (const statement of statements) expect((await workers.run(statement)).message).toMatch(/has this definition already/);
+    expect(await text('SELECT amount FROM large')).toBe('1000 30');
+
+    const filtered = TOTALS.replace('GROUP', 'WHERE amount > 5 GROUP');
+    await expect(workers.run(table(filtered))).rejects.toThrow('would still count those that the old one let pass');
+    await workers.run(table(filtered, FORCE));
+    await order('bob', 1);
+    expect(await text('SELECT * FROM t')).toBe('ada,1030 bob,100');
+    await expect(workers.run(`TERMINATE ${queryId}; ${table(TOTALS)}`)).rejects.toThrow('lose its history');
+
+    await expect(workers.run(`TERMINATE ALL; DROP STREAM large; ${stream}`)).rejects.toThrow('would write those of ORDERS again');
+    await workers.run(stream, { settings: { 'auto.offset.reset': 'latest' } });
+    await order('eve', 700);
+    expect(await text('SELECT amount FROM large')).toBe('1000 30 700');
+  }));
