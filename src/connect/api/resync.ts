@@ -9,12 +9,7 @@ import type { ConnectRecord, Data, SinkRecord, SourceRecord } from './record.ts'
 /** The header of the deletes and tombstones that a sweep writes. Its value is the resync's id, as UTF-8 text. */
 export const RESYNC_HEADER = '__flotilla.resync';
 
-/**
- * The header of a sweep's tombstone for the old form of a key whose row now lives in another partition. Partitions have no order among
- * them, so a reader that merges them by the keys' values must ignore this tombstone. Its value is `equal` if the old and the new key have
- * the same values, and `overlapping` if they share only some fields.
- */
-export const SUPERSEDED_HEADER = '__flotilla.superseded';
+export { SUPERSEDED_HEADER } from '../../contracts/table-topics.ts';
 
 /** Whether a record is a delete or a tombstone that a source's sweep has written. */
 export function isSweepRecord({ headers }: { readonly headers: readonly { readonly key: string }[] }): boolean {

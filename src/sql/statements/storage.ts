@@ -1,5 +1,7 @@
 /** What the properties of CREATE say about a source's topic, formats and time. */
+
 import { many } from '../../base/format-value.ts';
+import { LASTING_TOMBSTONES } from '../../contracts/table-topics.ts';
 import { columnsIn, type Encoding, layoutOf, type Source, type TimestampColumn } from '../catalog/source.ts';
 import { type Place, SqlError, suggestion } from '../errors.ts';
 import { checkLayout, traitsOf } from '../formats/index.ts';
@@ -144,7 +146,12 @@ export async function planMissingTopic(
     throw properties.refusal('KAFKA_TOPIC', `The topic ${name} does not exist.${meant} To create it, add PARTITIONS to WITH.`);
   }
   const policy = properties.text('CLEANUP_POLICY') ?? (kind === 'STREAM' ? 'delete' : window === undefined ? 'compact' : 'compact,delete');
-  const configs = { 'cleanup.policy': policy.toLowerCase(), ...(retentionMs !== undefined && { 'retention.ms': String(retentionMs) }) };
+  const tombstones = kind === 'TABLE' && LASTING_TOMBSTONES;
+  const configs = {
+    'cleanup.policy': policy.toLowerCase(),
+    ...tombstones,
+    ...(retentionMs !== undefined && { 'retention.ms': String(retentionMs) }),
+  };
   return { name, partitions: partitions ?? defaults?.partitions, replicas, configs };
 }
 

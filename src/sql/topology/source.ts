@@ -1,8 +1,10 @@
 /** Builds the nodes that read a stream or a table, and a table's state store. */
 
+import { SUPERSEDED_HEADER } from '../../contracts/table-topics.ts';
 import type { TableFlow } from '../../streams/dsl/graph.ts';
 import { byKey } from '../../streams/dsl/topics.ts';
 import { LatestTable } from '../../streams/operators/table.ts';
+import { binaryOf } from '../../streams/state/binary.ts';
 import { computedKeys, windowedKeys } from '../../streams/state/keys.ts';
 import { type Codec, structuredValues } from '../../streams/state/values.ts';
 import { type Item, sourceItemOf } from '../../streams/topology/item.ts';
@@ -77,7 +79,8 @@ export async function buildSource(
     source.guess === undefined ? { graph, node, keys } : addStreamNode(building, { graph, node, keys }, 'decode', reportMisfit);
   if (!isTable) return { flow: records };
   const values = paddingCodec(firstColumnOf(source) + source.columns.length);
-  const placed = byKey(records, name, {
+  const current = isPlaced ? records : addStreamNode(building, records, 'decode', withoutOldKeyForms);
+  const placed = byKey(current, name, {
     keys: source.window ? windowedKeys(computedKeys) : computedKeys,
     values,
     needsKey: true,
@@ -93,6 +96,13 @@ export async function buildSource(
     node: graph.add({ kind: 'table', name, parents: [placed.node], layout: 'table', time, create }),
   };
   return { flow: table, materialized: { table, rowOf: (row) => row as Row } };
+}
+
+/** Drops a tombstone for the old bytes of a key whose row lives on in another partition, because the table merges the partitions. */
+function withoutOldKeyForms(item: Item): Item | undefined {
+  if (item.value !== null) return item;
+  const mark = item.headers.find(({ key }) => key === SUPERSEDED_HEADER)?.value;
+  return mark && binaryOf(mark) === 'equal' ? undefined : item;
 }
 
 /** Returns a codec that pads stored rows with nulls to `width`. A row that was stored before ALTER added columns is shorter. */

@@ -42,7 +42,8 @@ it('begins at the beginning unless it is told otherwise, and has its first resul
 
 it('keeps its position and its state when it is replaced, paused and resumed', () =>
   withWorkers(2, async (workers, cluster) => {
-    const sums = (where: string) => `CREATE OR REPLACE TABLE sums AS SELECT k, SUM(v) AS total FROM s WHERE ${where} GROUP BY k;`;
+    const sums = (where: string) =>
+      `CREATE OR REPLACE TABLE sums WITH (FORCE = TRUE) AS SELECT k, SUM(v) AS total FROM s WHERE ${where} GROUP BY k;`;
     await workers.run(SOURCE + sums('v < 100'));
     await workers.spread();
     await workers.run(insert(1) + insert(100));

@@ -20,9 +20,13 @@ const snapshots = readdirSync(import.meta.dirname)
   .map((line): Snapshot => JSON.parse(line));
 
 test.for(snapshots)('$statement goes on from its stored plan and state', async (snapshot) => {
-  expect((await resume(snapshot)).outputs).toEqual(snapshot.outputs);
+  // A view promises the order of each key's records. That among its keys is tested with its topic.
+  const ordered = (outputs: readonly string[]) =>
+    snapshot.plan.view === undefined ? outputs : Map.groupBy(outputs, (line) => line.split(' ')[0]);
+  expect(ordered((await resume(snapshot)).outputs)).toEqual(ordered(snapshot.outputs));
   // Without the state it would write something else.
-  if (Object.keys(snapshot.stores).length > 0) expect((await resume({ ...snapshot, stores: {} })).outputs).not.toEqual(snapshot.outputs);
+  if (Object.keys(snapshot.stores).length > 0)
+    expect(ordered((await resume({ ...snapshot, stores: {} })).outputs)).not.toEqual(ordered(snapshot.outputs));
 });
 
 test('a plan of a later release is refused', async () => {

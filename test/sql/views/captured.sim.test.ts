@@ -1,5 +1,6 @@
 /** Queries of a captured table's topic. */
 import { expect, it } from 'vitest';
+import { SUPERSEDED_HEADER } from '../../../src/contracts/table-topics.ts';
 import { callOf, sleep, type Workers, withWorkers } from '../cluster/workers.ts';
 import { CapturedTopic, subscribe } from './captured-topic.ts';
 
@@ -158,4 +159,20 @@ it('a view that cannot be rebuilt keeps its history, and continues with its type
       expect(failuresIn(workers)).toEqual([]);
     },
     { topics: [...ORDERS.topics, { name: 'clicks', partitions: 1 }] },
+  ));
+
+it("keeps a row whose key's old form is deleted in another partition", () =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      const client = await cluster.client();
+      await new CapturedTopic(client, 'orders').upsert(...ROWS);
+      await workers.run('CREATE TABLE whole AS SELECT count(*) AS n FROM orders;');
+      expect(await settled(workers, 'SELECT n FROM whole')).toBe('3');
+      const [{ key, partition }] = await cluster.records('orders');
+      const headers = [{ key: SUPERSEDED_HEADER, value: 'equal' }];
+      await client.producer().send('orders', { key, value: null, partition: 1 - partition, headers });
+      expect(await settled(workers, 'SELECT n FROM whole')).toBe('3');
+    },
+    ORDERS,
   ));

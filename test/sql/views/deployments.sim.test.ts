@@ -98,6 +98,13 @@ it('needs no history that a filter on the clock drops, or that a view in between
     await expect(workers.run(direct)).rejects.toThrow('lose its history');
   }));
 
+it("keeps the tombstones of a view's topic for a reader that is away for long", () =>
+  withOrders(async ({ workers, client }) => {
+    await workers.run(view(TOTALS));
+    const { configs } = await client.admin.describeTopic('V');
+    expect(Number(configs['delete.retention.ms'])).toBeGreaterThan(10 * 365 * 86_400_000);
+  }));
+
 it('refuses a new definition that sums the records of a compacted topic', () =>
   withOrders(async ({ workers, client }) => {
     await client.admin.alterTopicConfigs('orders', { set: { 'cleanup.policy': 'compact' } });
@@ -165,5 +172,5 @@ it('does nothing when a script of persistent queries runs again, and refuses wha
     await expect(workers.run(`TERMINATE ALL; DROP STREAM large; ${stream}`)).rejects.toThrow('would write those of ORDERS again');
     await workers.run(stream, { settings: { 'auto.offset.reset': 'latest' } });
     await order('eve', 700);
-    expect(await text('SELECT amount FROM large')).toBe('1000 30 700');
+    expect(await text('SELECT amount FROM large')).toBe('1 1000 30 700');
   }));

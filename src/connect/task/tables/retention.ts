@@ -1,20 +1,20 @@
 /** The settings with which a table's topic keeps all rows. docs/reference/connect/table-topics.md is the manual. */
+import { CENTURY_MS, LASTING_TOMBSTONES } from '../../../contracts/table-topics.ts';
 import type { RawConfig } from '../../api/settings.ts';
 
 /** `compact` keeps the last record of each key, and `keep` keeps every record. */
 export type TableRetention = 'compact' | 'keep';
 
-/** Stands for "no limit". Unlike -1, no user sets it, so as `retention.ms` it also marks a policy that a source has chosen. */
-const CENTURY_MS = '3153600000000';
 const POLICY = 'cleanup.policy';
 const POLICY_KEYS = [POLICY, 'retention.ms', 'retention.bytes'];
-/** A user who changes one key of either policy gets neither, and so the source leaves the topic alone. */
+/**
+ * Unlike -1, no user sets a century as `retention.ms`, so it marks a policy that a source has chosen. A user who changes one key of either
+ * policy gets neither, and so the source leaves the topic alone.
+ */
 const POLICIES: Readonly<Record<TableRetention, RawConfig>> = {
   compact: { [POLICY]: 'compact', 'retention.ms': CENTURY_MS },
   keep: { 'retention.ms': CENTURY_MS, 'retention.bytes': '-1' },
 };
-/** A reader that has been away for any time still gets each delete. */
-const TOMBSTONES = { 'delete.retention.ms': CENTURY_MS };
 
 /** Whether a topic's own settings have a policy that a source has chosen. */
 export function isChosenBySource(configs: RawConfig): boolean {
@@ -40,10 +40,10 @@ export function isCompacted(configs: RawConfig): boolean {
  * not known yet, a topic that is not compacted keeps every record.
  */
 export function withTableRetention(configs: RawConfig, retention: TableRetention | undefined): RawConfig {
-  if (!hasNoPolicy(configs) && !isChosenBySource(configs)) return isCompacted(configs) ? { ...TOMBSTONES, ...configs } : configs;
+  if (!hasNoPolicy(configs) && !isChosenBySource(configs)) return isCompacted(configs) ? { ...LASTING_TOMBSTONES, ...configs } : configs;
   const others = Object.entries(configs).filter(([key]) => !POLICY_KEYS.includes(key));
   const wanted = retention ?? (isCompacted(configs) ? 'compact' : 'keep');
   // A broker refuses to compact a tiered topic.
   const policy = POLICIES[configs['remote.storage.enable'] === 'true' ? 'keep' : wanted];
-  return { ...TOMBSTONES, ...Object.fromEntries(others), ...policy };
+  return { ...LASTING_TOMBSTONES, ...Object.fromEntries(others), ...policy };
 }

@@ -16,7 +16,7 @@ import { toPlainJson } from './documents.ts';
 import { DELETE, eventMembersOf, isChangeEvent, rowTypeOf, setsRow, TRUNCATE } from './events.ts';
 
 const NO_EVENT = 'The value is not a change event.';
-const TRUNCATED = 'It says that the table was truncated, but not which rows it had. They stay until you run `flotilla connect resync`.';
+const TRUNCATED = 'It says that the table was truncated, but not which rows it had. Skip it if its source resyncs the table.';
 const NO_DOCUMENT =
   'It is an update without the document. ' +
   "Leave the connector's capture.mode and capture.mode.full.update.type at their defaults, and run `flotilla connect resync`.";
