@@ -10,6 +10,7 @@ import type { Name, Property, Statement, StatementOf } from '../syntax/tree.ts';
 import { typeText } from '../types.ts';
 import type { CatalogChange, StatementContext } from './context.ts';
 import { alter, create } from './create.ts';
+import { createView } from './create-view.ts';
 import { errorHandlingOf, newDeadLetterTopicsIn } from './error-handling.ts';
 import { commandIdOf, requireControl, sourceOfKind } from './lifecycle.ts';
 import { checkNoCycle, startQuery } from './persistent.ts';
@@ -17,7 +18,6 @@ import { PROPERTIES, Properties } from './properties.ts';
 import { adviceToEnd, isRefusal, mayDescribe, queryNamed, sourceNamed, unnamedRefusal } from './refusals.ts';
 import { withErrorPlace } from './storage.ts';
 import { checkQueriesAgainstViews, refuseViewAsTarget } from './view-rules.ts';
-import { createView } from './views.ts';
 
 const CHANGES = { create, alter, createAs: startQuery, insertSelect: startQuery, createView, drop, createType, dropType, control };
 

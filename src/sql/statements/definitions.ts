@@ -11,7 +11,7 @@ import type { Column } from '../types.ts';
 export type Definition = StatementOf<'createView' | 'createAs' | 'insertSelect'>;
 
 /** The properties that say how a statement is carried out, and not what its query computes. */
-const INCIDENTAL_PROPERTIES = ['FORCE'];
+const INCIDENTAL_PROPERTIES = ['FORCE', 'ON_ERROR', 'DEAD_LETTER_TOPIC'];
 /** The marks that only say what a sample held. They differ between two plans of one query, and change no result. */
 const SAMPLE_MARKS = ['sampled', 'hasMicroseconds', 'hasNumbers', 'isFractional'];
 

@@ -1,5 +1,5 @@
-/** CREATE and DROP MATERIALIZED VIEW, and the switch that ends a replacement. */
-import { type Catalog, type CatalogEdit, edits, isCreator, isSameUser, type PersistentQuery } from '../catalog/catalog.ts';
+/** Plans a materialized view, starts its query, and makes the switch that ends a replacement. */
+import { type Catalog, type CatalogEdit, edits, type PersistentQuery } from '../catalog/catalog.ts';
 import { layoutOf, type Source, type SourceColumn } from '../catalog/source.ts';
 import { writerIn } from '../catalog/view-records.ts';
 import { SqlError } from '../errors.ts';
@@ -9,16 +9,14 @@ import { FieldNotes } from '../guess/notes.ts';
 import { PLAN_VERSION, type Plan, sourcesOf } from '../plan/steps.ts';
 import { withOutermostScope } from '../pull/query.ts';
 import { quietRuntimeOf } from '../pull/run/execution.ts';
-import { parseStatement } from '../syntax/parser.ts';
 import type { StatementOf } from '../syntax/tree.ts';
 import { STRING } from '../types.ts';
 import type { ViewPlan } from '../views/plan/steps.ts';
 import { inputTreeOf, type PlannedView, planView } from '../views/plan/view.ts';
 import type { CatalogChange, NewTopic, StatementContext } from './context.ts';
-import { isSameDefinition, isSameReading } from './definitions.ts';
 import { errorHandlingOf } from './error-handling.ts';
 import { checkKeepsHistory, fetchInputMarks } from './history.ts';
-import { commandIdOf, findExisting, newQuery, requireControl, skipExisting } from './lifecycle.ts';
+import { commandIdOf, newQuery } from './lifecycle.ts';
 import { checkNoCycle } from './persistent.ts';
 import { PROPERTIES, Properties } from './properties.ts';
 import { DIALECT, TOPIC_PREFIX } from './settings.ts';
@@ -27,7 +25,7 @@ import { checkFormats, chooseFormat, planMissingTopic } from './storage.ts';
 import { exactFormatOf } from './view-formats.ts';
 import { checkReadersFit } from './view-rules.ts';
 
-type CreateView = StatementOf<'createView'>;
+export type CreateView = StatementOf<'createView'>;
 
 /** A view that has been planned but not yet created. */
 export interface PreparedView {
@@ -91,82 +89,8 @@ function describeView(
   return view;
 }
 
-export async function createView(statement: CreateView, context: StatementContext): Promise<CatalogChange> {
-  const { catalog } = context;
-  const { name } = statement.target;
-  const creation = { ...statement, kind: 'createAs', sourceKind: 'TABLE' } as const;
-  const existing = findExisting(creation, context);
-  if (existing !== undefined && !existing.isView)
-    throw new SqlError(`${name} is a ${existing.kind.toLowerCase()}, and not a view. Drop it first, or choose another name.`);
-  if (existing !== undefined && statement.ifNotExists) return skipExisting(creation, existing, context);
-  if (existing !== undefined) await requireControl(existing, context);
-  const same = catalog.writersOf(name).findLast((query) => isSameDefinition(statement, query));
-  if (same !== undefined) return deployAgain(statement, same, context);
-  return startView(statement, await prepareView(statement, context, 'write'), context);
-}
-
-/**
- * Runs a statement that a query of the view has already. The query keeps its state, unless it needs a rebuild and its inputs still have
- * their history.
- */
-async function deployAgain(statement: CreateView, query: PersistentQuery, context: StatementContext): Promise<CatalogChange> {
-  const condition = context.conditionOf?.(query) ?? 'sound';
-  const isSameOwner = isSameUser(query.owner, context.owner);
-  try {
-    const prepared = await prepareView(statement, context, 'write');
-    const { plan } = prepared;
-    const isOutdated = !isSameReading(query.plan, plan) || (await hasRecreatedInput(query, context));
-    if (isOutdated || (condition !== 'sound' && isSameOwner)) return await startView(statement, prepared, context, query);
-    return keepView(query, isSameOwner ? undefined : { ...query, owner: context.owner, isOwnerRemoved: undefined }, context);
-  } catch (error) {
-    if (!(error instanceof SqlError) || condition === 'failing' || !isSameOwner) throw error;
-    const message = `The view was not computed again. ${error.message}`;
-    return { ...keepView(query, undefined, context), warnings: [{ message }] };
-  }
-}
-
-async function hasRecreatedInput({ inputIds = {} }: PersistentQuery, { topics }: StatementContext): Promise<boolean> {
-  const current = (await topics.idsOf?.(Object.keys(inputIds))) ?? {};
-  return Object.entries(inputIds).some(([topic, id]) => current[topic] !== id);
-}
-
-/** Lets a query continue with its state, and cancels a replacement with another definition. `changed` is the query with its new owner. */
-function keepView(query: PersistentQuery, changed: PersistentQuery | undefined, { catalog }: StatementContext): CatalogChange {
-  const { id, target } = query;
-  const changes: CatalogEdit[] = [];
-  const sentences = [`The view ${target} has this definition already, and keeps its rows.`];
-  const replacement = catalog.replacementOf(target);
-  if (replacement !== undefined && replacement.id !== id) {
-    changes.push(edits.query(replacement.id, null));
-    sentences.push(`Its replacement ${replacement.id} is canceled.`);
-  }
-  if (changed !== undefined) {
-    changes.push(edits.query(id, { ...changed, revision: query.revision + 1 }));
-    if (isCreator(query)) changes.push(edits.source(target, { ...(catalog.sources.get(target) as Source), declarer: changed.owner }));
-    sentences.push(`It now belongs to ${changed.owner.principal}.`);
-  }
-  return { edits: changes, commandId: commandIdOf('TABLE', target, 'create'), queryId: id, message: sentences.join(' ') };
-}
-
-/**
- * Plans a view's statement again, as its inputs are now. Returns the change that starts the replacement, or undefined if the plan is the
- * same. It never accepts a loss of history, even if the statement once did.
- * @throws SqlError
- */
-export async function rebuildView(query: PersistentQuery, context: StatementContext): Promise<CatalogChange | undefined> {
-  const stored = parseStatement(query.statement) as CreateView;
-  const statement = { ...stored, properties: stored.properties.filter(({ name }) => name.toUpperCase() !== 'FORCE') };
-  const prepared = await prepareView(statement, context, 'write');
-  if (isSameReading(query.plan, prepared.plan)) return undefined;
-  if (await hasRecreatedInput(query, context)) throw new SqlError('One of its topics was created again.');
-  const topics = new Set(sourcesOf(query.plan.root).map(({ topic }) => topic));
-  const other = sourcesOf(prepared.plan.root).find(({ topic }) => !topics.has(topic));
-  if (other !== undefined) throw new SqlError(`The name ${other.name} now stands for another topic.`);
-  return startView(statement, prepared, context, query);
-}
-
 /** Starts the query of a new or replacing view. `same` is the view's query that has this definition already, if there is one. */
-async function startView(
+export async function startView(
   statement: CreateView,
   { plan, missing, warnings }: PreparedView,
   context: StatementContext,

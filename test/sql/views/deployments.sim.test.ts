@@ -83,6 +83,19 @@ it('gives the view to the user who repeats its definition, and keeps its history
     expect(await text('SELECT * FROM v')).toBe('ada,1030 bob,101');
   }));
 
+it('continues with its history when the same definition skips a failed record, and keeps that choice', () =>
+  withOrders(async ({ workers, client, order, expire, text }) => {
+    await workers.run(view(TOTALS));
+    await expire();
+    await client.producer().send('orders', { value: '{"customer":"ada","amount":"many"}' });
+    await order('bob', 1);
+    expect(await text('SELECT * FROM v')).toBe('ada,1030 bob,100');
+    await expect(workers.run(view(TOTALS))).rejects.toThrow('lose its history');
+    await workers.run(view(TOTALS, "WITH (ON_ERROR = 'skip')"));
+    expect(await text('SELECT * FROM v')).toBe('ada,1030 bob,101');
+    expect((await workers.run(view(TOTALS))).message).toBe('The view V has this definition already, and keeps its rows.');
+  }));
+
 it('needs no history that a filter on the clock drops, or that a view in between keeps', () =>
   withOrders(async ({ workers, expire, text }) => {
     const recent = (span: string) => `SELECT count(*) AS n FROM orders WHERE at > now() - INTERVAL '${span}'`;
