@@ -183,7 +183,9 @@ describe.each(['MySQL', 'MariaDB'] as const)('in %s, the sink', (kind) => {
     const { send, sink, connect, sinkConfig } = await start(kind, 'CREATE TABLE t (id INT)');
     const warnings = async (more: GivenConfig) =>
       (await connect.validate({ ...sinkConfig, ...more })).warnings.map(({ message }) => message);
-    expect(await warnings({ topics: 't,missing' })).toEqual([expect.stringMatching(/missing. does not exist.*auto\.create/)]);
+    expect(await warnings({ topics: 't,missing', 'auto.create': false })).toEqual([
+      expect.stringMatching(/missing. does not exist.*auto\.create/),
+    ]);
     expect(await warnings({ topics: 'mysql.user' })).toEqual([expect.stringContaining('is not a table in the database')]);
     expect(await warnings({ topics: 'missing', 'auto.create': true })).toEqual([]);
     await send('t', ['{"id":1}']);
