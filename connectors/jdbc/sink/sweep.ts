@@ -6,6 +6,7 @@ import { ConnectorError, DataError, OutageError, type SinkContext, type SinkReco
 import { openConnection } from '../database.ts';
 import { type Connection, quotedName, StatementRefusedError, type TableName } from '../dialect.ts';
 import { type Columns, describeTable } from './columns.ts';
+import { refuseHistory } from './history.ts';
 import { followsKey, isSameKey } from './keys.ts';
 import type { Mapping } from './mapping.ts';
 import { isExclusive, isMarkOf, MARK_START, newMark, parseMark, routeOf, type TableMark, withMark } from './marks.ts';
@@ -216,6 +217,7 @@ class TopicSweep {
     if (columns === undefined) return;
     const { key, names } = identify(columns);
     if (key.length === 0 || !key.every((name) => columns.get(name))) return;
+    await refuseHistory(this.#context.config, this.#connection.sink, table, columns, key);
     const sweep = new TableSweep(this.#connection, table, columns, key, this.#opened++);
     await sweep.open();
     this.#destinations.set(quotedName(table), { columns, sweep, names, hasOldKeys: false });

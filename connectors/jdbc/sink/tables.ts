@@ -4,7 +4,7 @@ import { requireKnownTypes } from '../../common/schemaless.ts';
 import { isCaptured } from '../../common/table-records.ts';
 import { type Connection, type NewColumn, quotedName, type TableName } from '../dialect.ts';
 import { type Columns, describeTable } from './columns.ts';
-import { isSameKey, keyTypesOf } from './keys.ts';
+import { keyTypesOf } from './keys.ts';
 import type { Mapping } from './mapping.ts';
 import { newMark, withMark } from './marks.ts';
 import type { Cell, SinkRow } from './rows.ts';
@@ -32,8 +32,6 @@ export class Tables {
   readonly #context: SinkContext<SinkConfig>;
   readonly #connection: Connection;
   readonly #known = new Map<string, Columns>();
-  /** The tables that {@link requireKey} has checked. */
-  readonly #keyed = new WeakSet<Columns>();
   readonly #seen: Set<string>;
   readonly #mapping: Mapping;
 
@@ -52,30 +50,6 @@ export class Tables {
   /** Returns a table's columns from the cache, if it has them. */
   async find(table: TableName): Promise<Columns | undefined> {
     return this.#known.get(quotedName(table)) ?? this.describe(table);
-  }
-
-  /**
-   * Checks that a table is no history before the sink treats it as a copy by default. A delete would remove all versions of a row there.
-   * Call it outside of a transaction.
-   * @throws ConnectorError unless the table is missing, was made as a copy, or is unique in the rows' key
-   */
-  async requireKey(table: TableName, rows: readonly SinkRow[]): Promise<void> {
-    const { config } = this.#context;
-    const { sink } = this.#connection;
-    const key = rows.find((row) => row.key.length > 0)?.key;
-    if (!config.choosesMode || config['insert.mode'] !== 'upsert' || key === undefined) return;
-    const columns = await this.find(table);
-    if (columns === undefined || columns.mark?.exclusive || this.#keyed.has(columns)) return;
-    const primary = columns.all.filter(({ isKey }) => isKey).map(({ name }) => name);
-    const hasColumns = key.every((name) => columns.get(name));
-    const isUnique = isSameKey(key, primary, sink.identityOf) || (hasColumns && (await sink.isUnique(table, key)));
-    if (!isUnique)
-      throw new ConnectorError(
-        `The table ${quotedName(table)} has no primary key on ${key.join(', ')}, so the sink cannot keep it equal to its topic. For a ` +
-          "copy, stop the connector, drop or rename the table, and reset the connector's offsets. To append every change instead, set " +
-          'insert.mode=insert.',
-      );
-    this.#keyed.add(columns);
   }
 
   /**

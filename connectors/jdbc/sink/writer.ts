@@ -4,6 +4,7 @@ import { isViewRecord, KEY_COLUMN, withTextKey } from '../../common/table-record
 import type { SharedConnection } from '../database.ts';
 import { type Connection, quotedName, StatementRefusedError, type TableName } from '../dialect.ts';
 import { Evolution } from './evolution.ts';
+import { refuseHistory } from './history.ts';
 import { followsKey, splitAtKeyChanges } from './keys.ts';
 import type { Mapping } from './mapping.ts';
 import { newMark, withMark } from './marks.ts';
@@ -151,7 +152,9 @@ export class Writer {
     for (const group of byTable.values()) {
       const { table } = group;
       const admitted = await this.#admit(session, group, bad);
-      await session.tables.requireKey(table, admitted);
+      const found = await session.tables.find(table);
+      const key = admitted.find((row) => row.key.length > 0)?.key;
+      if (found !== undefined && key !== undefined) await refuseHistory(this.#context.config, dialect, table, found, key);
       const { columns, rows } = await session.evolution.prepare(table, admitted);
       const statements = new StatementBuilder(table, columns, this.#context, dialect, this.#mapping);
       for (const row of rows) {

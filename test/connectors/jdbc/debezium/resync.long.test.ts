@@ -290,6 +290,14 @@ describe('the sink', () => {
     await hasRows('SELECT * FROM t ORDER BY id', ['1|new', '2|a']);
   });
 
+  it('sweeps no history by default', async () => {
+    const { sink, announce, warning, rows } = await start('CREATE TABLE t (id int); INSERT INTO t VALUES (1), (1)');
+    await sink({}, { 'connector.class': CLASS, 'collection.name.format': 't' });
+    await announce(...swept(id(1)));
+    await warning(/no primary key on id/);
+    expect(await rows(IDS)).toEqual(['1', '1']);
+  });
+
   it('deletes nothing without delete.enabled', async () => {
     const { sink, add, hasRows, resync, rows } = await start();
     await add(change('c', id(1)), change('c', id(2)));
