@@ -47,7 +47,7 @@ import { createDataSource, preparePull, readsOnlyState } from './pull.ts';
 import { preparePush } from './push.ts';
 import { fetchStatuses } from './statuses.ts';
 import { ClusterTopics } from './topics.ts';
-import { awaitBuild, awaitFilled } from './view-builds.ts';
+import { awaitBuild, awaitViews } from './view-builds.ts';
 import { visibleCatalog, visibleStatus, withoutLiterals } from './visible.ts';
 import { SourceWarnings } from './warnings.ts';
 
@@ -328,8 +328,8 @@ export class SqlEngine {
     const prepare = async (given: StatementContext) => {
       let context = given;
       let plan = await planPull(query, context);
-      // A view may be planned again before it is built, and then has other columns.
-      if (await awaitFilled(this.#parts, plan.sources, context.catalog, call.signal)) {
+      // A view may be replaced during the wait, and then has other columns.
+      if (await awaitViews(this.#parts, plan.sources, context.catalog, call.signal)) {
         context = this.#contextOf(call);
         plan = await planPull(query, context);
       }

@@ -8,9 +8,9 @@ import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import type { CatalogChange } from '../statements/context.ts';
 import { finishBuild } from '../statements/views.ts';
-import type { QueryStatus } from './calls.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import type { EngineContext } from './options.ts';
+import type { PersistentQueries } from './persistent.ts';
 
 /** How long a statement waits for a view. A longer build continues in the background. */
 export const BUILD_WAIT_MS = 30_000;
@@ -25,7 +25,7 @@ interface BuildDependencies {
 }
 
 interface WaitDependencies extends BuildDependencies {
-  readonly persistent: { stateOf(query: PersistentQuery): QueryStatus['state'] };
+  readonly persistent: Pick<PersistentQueries, 'stateOf' | 'storedTable' | 'startingView'>;
 }
 
 function isFilling(catalog: Catalog, name: string): boolean {
@@ -88,21 +88,25 @@ export async function awaitBuild(parts: WaitDependencies, change: CatalogChange,
 }
 
 /**
- * Waits until the new views among a pull query's sources are built, because they lack rows until then. Returns false if there are none.
- * @throws FlotillaError QUERY_FAILED if one has stopped, or is not built within {@link BUILD_WAIT_MS}
+ * Waits until the views among a pull query's sources can answer. A new view lacks rows until it is built, and one whose query is starting
+ * may yet be replaced. Returns false if there was nothing to wait for.
+ * @throws FlotillaError QUERY_FAILED if a new view has stopped, or is not built within {@link BUILD_WAIT_MS}
  */
-export async function awaitFilled(
+export async function awaitViews(
   parts: WaitDependencies,
   sources: readonly Source[],
   planned: Catalog,
   signal: AbortSignal,
 ): Promise<boolean> {
   const { catalogLog, persistent } = parts;
-  const names = sources.filter(({ isView, name }) => isView && isFilling(planned, name)).map(({ name }) => name);
-  if (names.length === 0) return false;
+  const names = sources.filter(({ isView }) => isView).map(({ name }) => name);
+  const isStarting = (catalog: Catalog, name: string) =>
+    persistent.storedTable(catalog, name) === undefined && persistent.startingView(catalog, name) !== undefined;
+  if (!names.some((name) => isFilling(planned, name) || isStarting(planned, name))) return false;
   await catalogLog.sync(signal);
   const unfilled = () => names.flatMap((name) => catalogLog.catalog.creatorOf(name) ?? []).find(({ build }) => build === 'filling');
-  const isProgressing = (query = unfilled()) => query !== undefined && persistent.stateOf(query) === 'RUNNING';
+  const isProgressing = (query = unfilled()) =>
+    query === undefined ? names.some((name) => isStarting(catalogLog.catalog, name)) : persistent.stateOf(query) === 'RUNNING';
   await waitWhile(parts, isProgressing, signal);
   const query = unfilled();
   if (query !== undefined)

@@ -26,7 +26,8 @@ interface WarningDependencies {
 
 /** The longest time for which warnings are cached. A failure can expire by its age, without any change in the logs. */
 const KEEP_MS = 5_000;
-const VIEW_LOSS_ADVICE = ' The processing log says why. This warning stays until CREATE OR REPLACE computes the view again.';
+const VIEW_LOSS_ADVICE =
+  " The processing log says why. This warning stays until CREATE OR REPLACE with ON_ERROR = 'fail' computes the view again.";
 const STATES = { PAUSED: 'is paused', ERROR: 'has failed', RUNNING: undefined };
 
 /**

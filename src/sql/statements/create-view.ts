@@ -39,10 +39,11 @@ async function deployAgain(statement: CreateView, query: PersistentQuery, contex
     const { plan } = prepared;
     const policy = errorPolicyOf(plan);
     const isSamePolicy = JSON.stringify(policy) === JSON.stringify(errorPolicyOf(query.plan));
-    const isDamaged = condition === 'failing' || (condition === 'incomplete' && policy === 'fail');
+    const lacksRecords = condition === 'incomplete' && policy === 'fail';
     const isOutdated = !isSameReading(query.plan, plan) || (await hasRecreatedInput(query, context));
     // Another owner or policy may be all that a failing query needs.
-    if (isSamePolicy && (isOutdated || (isDamaged && isSameOwner))) return await startView(statement, prepared, context, query);
+    const isStuck = condition === 'failing' && isSameOwner;
+    if (lacksRecords || (isSamePolicy && (isOutdated || isStuck))) return await startView(statement, prepared, context, query);
     if (isSameOwner && isSamePolicy) return keepView(query, undefined, context);
     checkNoCycle(plan, context);
     const changed = { ...query, plan: withErrorHandlingOf(query.plan, plan), owner: context.owner, isOwnerRemoved: undefined };

@@ -20,7 +20,7 @@ const ALTERNATIVES = new Map([
   ['UPDATE', 'There is no UPDATE. To replace a row of a table, use INSERT INTO … VALUES with the same key.'],
   ['MERGE', 'There is no MERGE. INSERT INTO … VALUES adds a row to a table, or replaces the row with the same key.'],
   ['TRUNCATE', 'There is no TRUNCATE. Use DELETE FROM for the rows of a table.'],
-  ['REFRESH', 'There is no REFRESH, because a view stays up to date. To compute it again, use CREATE OR REPLACE MATERIALIZED VIEW.'],
+  ['REFRESH', 'There is no REFRESH, because a view stays up to date. To change it, use CREATE OR REPLACE MATERIALIZED VIEW.'],
   ['TABLESAMPLE', 'There is no TABLESAMPLE. Write WHERE RANDOM() < 0.01.'],
   ['TOP', 'There is no TOP. Put LIMIT at the end of the query.'],
   ['SPOOL', 'SPOOL is a command of the shell. Type it in `flotilla sql`, or redirect the output to a file.'],

@@ -81,6 +81,8 @@ it.each(['change events', 'plain JSON'])('views of an empty topic become right w
       const rows = [...ROWS, { id: 4, customer: 'bob', amount: 9 }];
       if (kind === 'change events') await new CapturedTopic(client, 'orders').upsert(...rows);
       else for (const row of rows) await client.producer().send('orders', { value: JSON.stringify(row) });
+      // A reader gets an answer at every moment of the rebuild.
+      for (let polls = 0; polls < 20; polls++) await sleep(50).then(() => workers.rows('SELECT * FROM totals;'));
       expect(await settled(workers, 'SELECT * FROM totals')).toBe('ada,40 bob,29');
       const direct = 'SELECT max(total) / 3, min(customer) FROM (SELECT customer, sum(amount) AS total FROM orders GROUP BY 1) t;';
       expect(await workers.rows('SELECT * FROM top;')).toEqual(await workers.rows(direct));

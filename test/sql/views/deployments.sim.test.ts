@@ -96,6 +96,16 @@ it('continues with its history when the same definition skips a failed record, a
     expect((await workers.run(view(TOTALS))).message).toBe('The view V has this definition already, and keeps its rows.');
   }));
 
+it('computes a view with skipped records again when its statement stops skipping', () =>
+  withOrders(async ({ workers, client, text }) => {
+    await client.producer().send('orders', { value: '{"customer":"ada","amount":0}' });
+    const select = 'SELECT sum(3000 / amount) FROM orders';
+    const { queryId } = await workers.run(view(select, "WITH (ON_ERROR = 'skip')"));
+    expect(await text('SELECT * FROM v')).toBe('133');
+    expect(await workers.run(view(select))).toMatchObject({ queryId });
+    await expect(workers.run(view(select, "WITH (ON_ERROR = 'fail')"))).rejects.toThrow('EXPLAIN CMV_V_1 says why');
+  }));
+
 it('needs no history that a filter on the clock drops, or that a view in between keeps', () =>
   withOrders(async ({ workers, expire, text }) => {
     const recent = (span: string) => `SELECT count(*) AS n FROM orders WHERE at > now() - INTERVAL '${span}'`;
