@@ -3,11 +3,15 @@
  * within minutes. So records that had long expired when this broker first started with append times must have just arrived, and count as
  * appended at that start.
  */
-import { readUint64, writeInt64 } from '../../base/big-endian.ts';
+import { readUint32, readUint64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
+import { crc32 } from '../../base/crc32.ts';
 import type { StateStore } from '../../base/environment.ts';
 import type { Partition } from '../partition/partition.ts';
 
+/** Its value is a u64 time, and the u32 crc32 of that. */
 const KEY = 'append-times-since';
+const TIME_BYTES = 8;
+const VALUE_BYTES = TIME_BYTES + 4;
 /** Records that had expired for less than this may only have waited for a check, or for the restart of the upgrade. */
 const OVERDUE_MS = 3_600_000;
 
@@ -20,12 +24,14 @@ export class UnmarkedBackfills {
     this.#sinceMs = sinceMs;
   }
 
-  /** Reads the time of the first start, or stores `nowMs` as that time. If the store loses it, records are at worst kept for longer. */
+  /** Reads the time of the first start, or stores `nowMs` as that time. If it is lost or damaged, records are kept for longer. */
   static async open(store: StateStore, nowMs: number): Promise<UnmarkedBackfills> {
     const stored = await store.get(KEY);
-    if (stored !== undefined) return new UnmarkedBackfills(readUint64(stored, 0));
-    const value = new Uint8Array(8);
+    const isIntact = stored?.length === VALUE_BYTES && readUint32(stored, TIME_BYTES) === crc32(stored, 0, TIME_BYTES);
+    if (isIntact) return new UnmarkedBackfills(readUint64(stored, 0));
+    const value = new Uint8Array(VALUE_BYTES);
     writeInt64(value, 0, Math.ceil(nowMs));
+    writeInt32(value, TIME_BYTES, crc32(value, 0, TIME_BYTES));
     await store.write([{ key: KEY, value }]);
     return new UnmarkedBackfills(nowMs);
   }

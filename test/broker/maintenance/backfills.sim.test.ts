@@ -111,6 +111,16 @@ it('the first start is stored, so that a long outage does not make expired recor
   expect(await later.holds({ retention: { retentionMs: 60_000 } } as Partition, 2 * MONTH_MS, async () => true)).toBe(false);
 });
 
+it.each([0, 3, 7, 11])('a first start whose byte %i is damaged counts as now, which keeps records', async (at) => {
+  const store = new MemoryStateStore();
+  await UnmarkedBackfills.open(store, MONTH_MS);
+  const key = 'append-times-since';
+  const value = (await store.get(key)).map((byte, position) => (position === at ? byte ^ 0x80 : byte));
+  await store.write([{ key, value }]);
+  const later = await UnmarkedBackfills.open(store, 2 * MONTH_MS);
+  expect(await later.holds({ retention: { retentionMs: 60_000 } } as Partition, 2 * MONTH_MS, async () => true)).toBe(true);
+});
+
 it('retention by size counts a segment whose large records are in the bucket only once', async () => {
   const configs = { ...TIERED, 'segment.bytes': '200000' };
   await using cluster = await TieredWorld.start(configs);
