@@ -5,7 +5,6 @@ import type { Client, ClientLogger, TopicInfo } from '../../client/index.ts';
 import type { Compression } from '../../record/types.ts';
 import type { WritersOf } from '../merge/upstream.ts';
 import type { Plan } from '../topology/plan.ts';
-import type { Erasure } from './erasure.ts';
 import type { IncidentLog } from './incident-log.ts';
 import type { LocalState } from './local-state.ts';
 import { MAX_SHARE_BYTES, type PendingBudget } from './pending-budget.ts';
@@ -25,7 +24,8 @@ export interface InstanceContext extends ApplicationSettings, InstanceSettings {
   msLeftToClose(): number | undefined;
   readonly state: LocalState;
   readonly incidents: IncidentLog;
-  readonly erasure: Erasure;
+  /** See `Erasure`. */
+  readonly erasure: { readonly deadlineMs: number };
   readonly writersOf?: WritersOf | undefined;
   /** See `Definition.resultTopic`. */
   readonly resultTopic?: string | undefined;

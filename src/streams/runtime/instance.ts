@@ -62,6 +62,7 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
   readonly #wire: QueryWire;
   readonly #closing = new AbortController();
   readonly #joined: Promise<void>;
+  readonly #erasure = new Erasure();
   readonly #misplaced = new Set<string>();
   #hasDeployed = false;
   #member: Member | undefined;
@@ -99,7 +100,6 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
         compressions,
         state,
         incidents,
-        erasure: new Erasure(),
       },
       platform,
     );
@@ -112,11 +112,15 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
     }
   }
 
-  private constructor(definition: Definition, base: Omit<InstanceContext, 'msLeftToClose'>, { cryptography, fetch }: StreamsPlatform) {
+  private constructor(
+    definition: Definition,
+    base: Omit<InstanceContext, 'msLeftToClose' | 'erasure'>,
+    { cryptography, fetch }: StreamsPlatform,
+  ) {
     this.id = hex(cryptography.randomBytes(4));
     this.#definition = definition;
     const msLeftToClose = () => (this.#closeByMs === undefined ? undefined : Math.max(0, this.#closeByMs - base.environment.monotonicMs()));
-    this.#base = { ...base, msLeftToClose };
+    this.#base = { ...base, msLeftToClose, erasure: this.#erasure };
     this.#wire = new QueryWire(cryptography, base.environment, fetch);
     this.asker = {
       partitioningOf: (store) => (this.#member && keeperOf(this.#member.context.plan, store)) ?? { partitions: 1 },
@@ -239,9 +243,8 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
     });
     this.#member = member;
     const duties = [runMaintenance, watchPlan, report, reportWaits].map((duty) => (stop: AbortSignal) => duty(member, stop));
-    const { erasure } = this.#base;
-    duties.push((stop) => erasure.purge(member.context, stop));
-    if (standsAside === undefined) duties.push((stop) => erasure.follow(member.context, stop));
+    duties.push((stop) => this.#erasure.purge(member.context, stop));
+    if (standsAside === undefined) duties.push((stop) => this.#erasure.follow(member.context, stop));
     if (this.#definition.incidents === undefined) duties.push((stop) => reportHealthy(member, stop));
     await runTogether([(stop) => member.run(stop, joined), ...duties], signal);
   }
