@@ -1,7 +1,8 @@
 /**
  * Chooses for each captured topic in FROM whether a query reads its change events, or the rows of its table.
  *
- * A query reads rows, except where it names a field that only the events have. A query whose result must be a stream reads events.
+ * A query reads rows, except where it names a field that only the events have. A query whose result must be a stream reads events,
+ * except in a table that it looks up.
  */
 import type { QueryWarning } from '../../contracts/sql-http.ts';
 import { columnsIn, type Source, type SourceColumn } from '../catalog/source.ts';
@@ -16,6 +17,8 @@ import type { GuessedTopic } from './topic.ts';
 interface TopicUse {
   readonly topic: GuessedTopic;
   readonly table: CapturedTable;
+  /** False if the use stands for the events even where the query names none of their fields. */
+  readonly prefersRows: boolean;
   /** The field of the events that the query names here, if it does. */
   eventField: string | undefined;
   /** A column that the rows are given for one attempt at planning, to find out whether a name refers to this use. */
@@ -97,13 +100,19 @@ export class CapturedReadings {
     return statement === '' ? [...this.#uses.values()].find((use) => use.topic.name === topic)?.table : undefined;
   }
 
-  #readsRows({ eventField }: TopicUse): boolean {
-    return this.#prefersRows && eventField === undefined;
+  #readsRows({ prefersRows, eventField }: TopicUse): boolean {
+    return prefersRows && eventField === undefined;
   }
 
   #useOf(item: FromItemOf<'source'>, topic: GuessedTopic, table: CapturedTable): TopicUse {
     const id = `${item.start} ${topic.name}`;
-    const use = this.#uses.get(id) ?? { topic, table, eventField: findOwnEventField(this.#query, item, table), trialColumn: undefined };
+    const use = this.#uses.get(id) ?? {
+      topic,
+      table,
+      prefersRows: this.#prefersRows || isLookedUp(this.#query, item),
+      eventField: findOwnEventField(this.#query, item, table),
+      trialColumn: undefined,
+    };
     this.#uses.set(id, use);
     return use;
   }
@@ -128,6 +137,12 @@ export class CapturedReadings {
     for (const use of meant) use.eventField = spelling;
     return meant.length > 0;
   }
+}
+
+/** Returns whether the item is on the right side of a join without WITHIN, which a streaming query allows only for a table. */
+function isLookedUp(root: Query, { start }: FromItemOf<'source'>): boolean {
+  const joins = [root, ...queriesIn(root)].flatMap((query) => query.joins);
+  return joins.some(({ right, within }) => within === undefined && right.start <= start && start < right.end);
 }
 
 /**

@@ -10,6 +10,7 @@ import { conjunctsOf } from './conditions.ts';
 import { keepMsOf } from './expiry.ts';
 import { columnAt, type Field, FieldScope, shiftColumns, shiftFields } from './fields.ts';
 import { adaptKey, canonicalKey, commonKeyType } from './key-types.ts';
+import { isCapturedKey } from './lookup-tables.ts';
 import { hasKey, isEqualTo, type KeyColumn, OWN_PLACEMENT, type Placement, type Planner, type Relation } from './relation.ts';
 import { NameGenerator } from './selection.ts';
 import { computesNullGroups, hasNullGroups, type JoinSide, type JoinStep, kindOf } from './steps.ts';
@@ -43,7 +44,8 @@ export function planJoin(left: Relation, right: Relation, join: Join, planner: P
   const rightGiven = pairs.map((pair) => pair.right);
   const isOnKeys = [hasKey(left, leftGiven), hasKey(right, rightGiven)] as const;
   const isForeign = kindOf(left.step) === 'TABLE' && !isOnKeys[0];
-  checkKinds(left, right, join, isForeign, isOnKeys);
+  const isOnPrimaryKey = kindOf(left.step) === 'STREAM' && isCapturedKey(right.step, rightGiven);
+  checkKinds(left, right, join, isForeign, [isOnKeys[0], isOnKeys[1] || isOnPrimaryKey]);
   const isLookup = isForeign || kindOf(left.step) !== kindOf(right.step);
   const types = pairs.map((pair) => commonKeyType(pair.left.type, pair.right.type, isLookup) as SqlType);
   const convert: KeyConversion = (key, at) => {

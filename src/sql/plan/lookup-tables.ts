@@ -1,4 +1,6 @@
 /** Finds the tables that a query only looks rows up in, and marks them in its plan. */
+import { firstColumnOf, uniqueColumnsIn } from '../catalog/source.ts';
+import type { Checked } from '../expressions/checked.ts';
 import { type JoinStep, kindOf, type LoadedRecords, type SourceStep, type Step, stepsOf, withSteps } from './steps.ts';
 
 /** Whether the step joins a stream with a table. */
@@ -8,6 +10,21 @@ export function isLookup(step: Step): step is JoinStep {
 
 export function sourceStepsOf(step: Step): SourceStep[] {
   return stepsOf(step).filter((each) => each.kind === 'source');
+}
+
+/** Whether the step's rows are those of a captured table, whose records have a hidden key, and `keys` are its primary key. */
+export function isCapturedKey(step: Step, keys: readonly Checked[]): boolean {
+  const indexes = keys.flatMap((key) => (key.kind === 'column' ? key.index : []));
+  if (indexes.length < keys.length) return false;
+  if (step.kind === 'filter') return isCapturedKey(step.input, keys);
+  if (step.kind === 'project')
+    return isCapturedKey(
+      step.input,
+      indexes.map((index) => step.items[index] as Checked),
+    );
+  if (step.kind !== 'source' || step.source.capture === undefined) return false;
+  const primary = uniqueColumnsIn(step.source).map(({ at }) => firstColumnOf(step.source) + at);
+  return primary.length === indexes.length && primary.every((index) => indexes.includes(index));
 }
 
 /** Exempts from the query's TTL the tables that are looked up by a stream or by a foreign key. Their rows may be as old as they like. */

@@ -113,7 +113,7 @@ export interface JoinSide {
   readonly input: Step;
   readonly width: number;
   readonly keys: readonly Checked[];
-  /** True if `keys` are the key that this side's records already have. */
+  /** True if `keys` are the key that this side's records already have. If not, a table that is looked up has them as its primary key. */
   readonly isOnKey: boolean;
   /** True if this side's records are repartitioned through a topic to meet those of the other side. */
   readonly moves: boolean;

@@ -7,6 +7,7 @@ import { repartition } from '../../streams/dsl/topics.ts';
 import { computedKeys, type KeyFormat, type Windowed, windowedKeys } from '../../streams/state/keys.ts';
 import { structuredValues as values } from '../../streams/state/values.ts';
 import { withKey } from '../../streams/topology/item.ts';
+import type { Operator, Step } from '../../streams/topology/node.ts';
 import { RowError } from '../errors.ts';
 import { keepsLoadedVersions } from '../plan/lookup-tables.ts';
 import { dialectOfPlan, type JoinSide, type JoinStep } from '../plan/steps.ts';
@@ -107,18 +108,27 @@ function buildJoinSide(
   const keepsKey = side.isOnKey && (materialized !== undefined || step.window !== undefined || side.keys.length === 1);
   const convert = keyConversion(building, side, step.window !== undefined);
   const keepsUnmatched = step.type === which || step.type === 'outer';
-  const keyed = addStreamNode(building, materialized ? toStream(flow as TableFlow) : flow, 'join on', (item) => {
-    if (item.value === null && materialized === undefined) return undefined;
+  const changes = materialized === undefined ? flow : side.isOnKey ? toStream(flow as TableFlow) : withOldRows(flow);
+  const keyed = addStreamNode(building, changes, 'join on', (item) => {
+    // A delete has its key's columns only in its old row.
+    const row = (item.value ?? (materialized && item.old) ?? null) as Row | null;
+    if (row === null && (materialized === undefined || !keepsKey)) return undefined;
     // Drops a record whose windowed key contains a null, so that it cannot match. The outer side of an outer join keeps such a record,
     // because its result row needs the window in that key.
     if (step.window !== undefined && !keepsUnmatched && hasNull(step, item.key)) return undefined;
-    return withKey(item, keepsKey ? resized(convert(item.key as Key) as Windowed<Value> | null) : keyOf(item.value as Row), item.value);
+    return withKey(item, keepsKey ? resized(convert(item.key as Key) as Windowed<Value> | null) : keyOf(row as Row), item.value);
   });
   const name = `${step.name}-${which}`;
   const needsKey = materialized !== undefined || !keepsUnmatched;
   const moved = repartition(keyed, name, { keys, values, needsKey });
   if (materialized === undefined) return moved;
   return step.keepMs === undefined ? toTable(moved, name, undefined) : toWindowCopy(moved, name, step.keepMs);
+}
+
+/** Returns a table's changes, each with the row that it replaces. */
+function withOldRows({ graph, node, keys }: Flow): Flow {
+  const create = (step: Step): Operator => ({ process: (item) => step.forward(item) });
+  return { graph, keys, node: graph.add({ kind: 'changes', parents: [node], usesOld: true, create }) };
 }
 
 function keyConversion({ runtime }: BuildContext, { converted }: JoinSide, isWindowed: boolean): (key: Key) => Key {

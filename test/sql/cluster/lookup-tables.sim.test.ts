@@ -1,6 +1,7 @@
 /** A stream's backlog finds the rows that a table had when the query began. */
 import { expect, it } from 'vitest';
 import type { TestCluster } from '../../../src/testing/index.ts';
+import { CapturedTopic } from '../views/captured-topic.ts';
 import { EARLIEST, KSQLDB, sleep, withWorkers } from './workers.ts';
 
 const sourcesWith = (partitions: number, key = 'id INT PRIMARY KEY') => `
@@ -59,3 +60,23 @@ it('also in a push query, and TTL expires the result but not the table', () =>
     await workers.run(order(3, 1, ago(0)));
     await cluster.until(async () => expect(await workers.rows('SELECT * FROM recent;')).toEqual([['Oslo', 1]]));
   }));
+
+it.each(['people', '(SELECT id, customer FROM people)'])("a late record finds a captured table's row of its own time in %s", (table) =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      const people = new CapturedTopic(await cluster.client(), 'people');
+      await people.upsert({ id: 1, customer: 'Oslo', amount: 0 });
+      await workers.run(`CREATE STREAM orders (n INT, person INT) WITH (KAFKA_TOPIC='orders', FORMAT='JSON', PARTITIONS=3);
+        CREATE STREAM joined AS SELECT person, n, customer AS city FROM orders LEFT JOIN ${table} p ON person = p.id;`);
+      await sleep(5_000);
+      await people.upsert({ id: 1, customer: 'Rome', amount: 0 });
+      await workers.run(order(1, 1, ago(0)));
+      await citiesOf(cluster, 1);
+      await people.delete({ id: 1 });
+      await workers.run(order(2, 1, ago(4)) + order(3, 1, ago(-2)));
+      expect(await citiesOf(cluster, 3)).toEqual(['Rome', 'Oslo', null]);
+    },
+    { topics: [{ name: 'people', partitions: 2 }] },
+  ),
+);
