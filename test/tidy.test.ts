@@ -425,6 +425,7 @@ describe('the house is in order', () => {
       'sql/rest/server.ts',
       'sql/statements/backlog.ts',
       'sql/statements/insert.ts',
+      'sql/views/run/aged-records.ts',
       'sql/views/run/operator.ts',
       'sql/views/run/temporal-filter.ts',
       'streams/merge/merge.ts',

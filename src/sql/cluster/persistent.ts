@@ -78,6 +78,11 @@ export class PersistentQueries {
     };
   }
 
+  /** Whether a pull query of the view would have to wait until its query has started on this worker. */
+  isStarting(catalog: Catalog, name: string): boolean {
+    return this.storedTable(catalog, name) === undefined && this.startingView(catalog, name) !== undefined;
+  }
+
   async #awaitTable(catalog: Catalog, query: PersistentQuery, signal: AbortSignal): Promise<StoredTable> {
     const { site, catalogLog } = this.#parts;
     const deadlineMs = site.environment.monotonicMs() + START_WAIT_MS;

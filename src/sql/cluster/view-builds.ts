@@ -8,9 +8,9 @@ import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import type { CatalogChange } from '../statements/context.ts';
 import { finishBuild } from '../statements/views.ts';
+import type { QueryStatus } from './calls.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import type { EngineContext } from './options.ts';
-import type { PersistentQueries } from './persistent.ts';
 
 /** How long a statement waits for a view. A longer build continues in the background. */
 export const BUILD_WAIT_MS = 30_000;
@@ -25,7 +25,10 @@ interface BuildDependencies {
 }
 
 interface WaitDependencies extends BuildDependencies {
-  readonly persistent: Pick<PersistentQueries, 'stateOf' | 'storedTable' | 'startingView'>;
+  readonly persistent: {
+    stateOf(query: PersistentQuery): QueryStatus['state'];
+    isStarting(catalog: Catalog, name: string): boolean;
+  };
 }
 
 function isFilling(catalog: Catalog, name: string): boolean {
@@ -100,13 +103,11 @@ export async function awaitViews(
 ): Promise<boolean> {
   const { catalogLog, persistent } = parts;
   const names = sources.filter(({ isView }) => isView).map(({ name }) => name);
-  const isStarting = (catalog: Catalog, name: string) =>
-    persistent.storedTable(catalog, name) === undefined && persistent.startingView(catalog, name) !== undefined;
-  if (!names.some((name) => isFilling(planned, name) || isStarting(planned, name))) return false;
+  if (!names.some((name) => isFilling(planned, name) || persistent.isStarting(planned, name))) return false;
   await catalogLog.sync(signal);
   const unfilled = () => names.flatMap((name) => catalogLog.catalog.creatorOf(name) ?? []).find(({ build }) => build === 'filling');
   const isProgressing = (query = unfilled()) =>
-    query === undefined ? names.some((name) => isStarting(catalogLog.catalog, name)) : persistent.stateOf(query) === 'RUNNING';
+    query === undefined ? names.some((name) => persistent.isStarting(catalogLog.catalog, name)) : persistent.stateOf(query) === 'RUNNING';
   await waitWhile(parts, isProgressing, signal);
   const query = unfilled();
   if (query !== undefined)
