@@ -24,7 +24,11 @@ export const postgresqlChanges = defineSource({
   claims: ({ 'snapshot.mode': mode, 'slot.name': slot, 'database.hostname': host, 'database.port': port }) =>
     mode === 'initial_only' ? [] : [{ key: 'slot.name', what: `the replication slot ${slot} at ${host}:${port}` }],
   read: (context) => withTopicNames(context, (topics) => withRevision(context, capture(context, topics))),
-  describeRow: describeChangeEvent,
+  describeRow(record, config) {
+    const kind = describeChangeEvent(record, config);
+    // An update with a placeholder does not replace the earlier record that has the value.
+    return kind === undefined || config['unavailable.value.placeholder'] === undefined ? kind : 'change';
+  },
   checkSignal: signalProblem,
   checkOffset(partition, offset, { 'topic.prefix': server }) {
     if (isSnapshotPartition(partition, server)) return snapshotOffsetProblem(offset);

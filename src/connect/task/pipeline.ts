@@ -10,7 +10,7 @@ import type { ConnectRecord, Data, Header, SinkRecord, SourceRecord } from '../a
 import type { ProbeResult } from '../api/resync.ts';
 import { safeCauseOf, withSafeCause } from '../api/safe-cause.ts';
 import { classOf } from '../config/plugins.ts';
-import type { ConverterPart } from '../config/resolve.ts';
+import type { ConverterPart, ResolvedConfig } from '../config/resolve.ts';
 import { isStruct } from '../converters/fit.ts';
 import { converters as builtIn } from '../converters/index.ts';
 import { JsonConverter } from '../converters/json/converter.ts';
@@ -89,8 +89,8 @@ export class Pipeline {
     this.#attempt = attempt;
     this.#converters = converters;
     this.#stages = { key: stageOf('key'), value: stageOf('value'), header: stageOf('header') };
-    const keepsTables = resolved.plugin.kind === 'sink' && (resolved.plugin.keepsTables ?? 'sweep' in resolved.plugin);
-    this.#scales = keepsTables ? new ScalesParser() : undefined;
+    const isForTables = keepsTables(resolved.plugin);
+    this.#scales = isForTables ? new ScalesParser() : undefined;
     this.#stage = this.#stages.value;
     this.#steps = resolved.steps.map(({ plugin, config, alias, predicate, negate }) => {
       const transform = plugin.create(config, { clock, warn, reportLoss });
@@ -98,7 +98,7 @@ export class Pipeline {
       const apply: Transform = matches === undefined ? transform : (record) => (matches(record) === negate ? record : transform(record));
       const makesEvent = (record: ConnectRecord) => plugin.makesEvents === true && matches?.(record) !== negate;
       const stage = { stage: 'TRANSFORMATION', className: classOf(plugin), title: `The transform ${alias}` } as const;
-      return { apply: keepsTables ? trackingKeys(apply) : apply, makesEvent, stage };
+      return { apply: isForTables ? trackingKeys(apply) : apply, makesEvent, stage };
     });
   }
 
@@ -302,6 +302,11 @@ export class Pipeline {
     const value = restoreDecimals({ schema: record.valueSchema, value: record.value }, scales.value);
     return { ...record, key: key.value, value: value.value };
   }
+}
+
+/** Whether a connector is a sink that keeps copies of tables. */
+export function keepsTables(plugin: ResolvedConfig['plugin']): boolean {
+  return plugin.kind === 'sink' && (plugin.keepsTables ?? 'sweep' in plugin);
 }
 
 function omitsScales(converter: Converter): boolean {

@@ -19,7 +19,7 @@ import { describeConversion } from './conversion.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { isDiscarded } from './discarded.ts';
 import { HeldRecords } from './held-records.ts';
-import { Pipeline } from './pipeline.ts';
+import { keepsTables, Pipeline } from './pipeline.ts';
 import { ReadAhead, sizeOf } from './read-ahead.ts';
 import { Reports } from './reports.ts';
 import { type ResyncReader, readAgain } from './resync-reader.ts';
@@ -79,7 +79,7 @@ async function consume(attempt: Attempt, sink: SinkConfig, group: string, writer
     showMissing(attempt, [], NO_MATCH);
     return pause(environment, MATCH_MS, stopping);
   }
-  if (writer.sweeps !== undefined) await requireWholeTables(attempt, group, topics);
+  if (keepsTables(attempt.resolved.plugin)) await requireWholeTables(attempt, group, topics);
   const subscription = client.subscribe(topics, {
     group,
     sessionTimeoutMs,
