@@ -386,8 +386,9 @@ describe('an automatic resync', () => {
   it('repairs a table that is dropped and comes back, and leaves the copies of a dropped one to a command', async () => {
     const { database, cluster, create, caughtUp, resync, findings, recordsOf, rowsIn } = await startResyncs();
     for (const table of ['swapped', 'dropped']) database.create(table, 10);
+    database.create('unwritten');
     await create();
-    for (const table of ['swapped', 'dropped']) database.drop(table);
+    for (const table of ['swapped', 'dropped', 'unwritten']) database.drop(table);
     await caughtUp();
     database.createAgain('swapped', 1);
     await cluster.clock.advance('3m');

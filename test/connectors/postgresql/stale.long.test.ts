@@ -226,6 +226,7 @@ test('an offset of an earlier release gets fingerprints, and a table that it kne
   await connect.ask((all, call) => all.alterOffsets(NAME, undefined, call));
   await connect.ask((all, call) => all.alterOffsets(NAME, [{ partition: { server: 'db' }, offset: earlier }], call));
   await resume();
+  await changes('u', 8);
   await expectEqual('t', 'u');
   expect([(await changes('t')).length, (await changes('u')).length]).toEqual([4, 8]);
 });

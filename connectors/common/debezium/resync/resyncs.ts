@@ -71,6 +71,8 @@ export class Resyncs implements Disposable {
   #job: Job | undefined;
   /** The tables that have gone stale since the latest mark was asked for. */
   readonly #markedMeanwhile = new Set<string>();
+  /** The dropped tables whose topics have been looked for. */
+  readonly #checkedDrops = new Set<string>();
   #notice: ResyncNotice | undefined;
   #deleted = 0;
   /** False if no stale table was due at the last search, and none has changed since. It saves a search for each batch. */
@@ -103,6 +105,7 @@ export class Resyncs implements Disposable {
     this.#state.mark(table, reason, this.#nowMs(), isDropped);
     // The drop may be what has failed the resync of the other tables in its topic.
     if (isDropped) this.#state.retryFailed();
+    this.#checkedDrops.delete(table);
     this.#markedMeanwhile.add(table);
     this.#abandonIfAmong([table]);
   }
@@ -234,13 +237,19 @@ export class Resyncs implements Disposable {
     context.sleep(STOP_DELAY_MS).then(onDue, () => {});
   }
 
-  /** Takes the mark for the first table that is due, if there is one. */
+  /** Begins the work for the first stale table that has any. */
   async #beginNext(): Promise<void> {
-    const table = this.#isSearchDue ? await this.#findDue() : undefined;
-    if (table === undefined) {
-      if (this.#isStopDue) this.#stopIfFailed();
-      return;
+    for (const [table, stale] of this.#isSearchDue ? this.#state.all : []) {
+      // An outbox has no copies to repair, and a snapshot would send its events a second time.
+      if (stale.requestedBy === undefined && (await this.#isOutbox(table))) this.#state.complete([table], 0, 0);
+      else if (isDue(stale)) return this.#beginResync(table);
+      else if (stale.isDropped && !this.#checkedDrops.has(table)) return this.#checkDropped(table);
     }
+    this.#isSearchDue = false;
+    if (this.#isStopDue) this.#stopIfFailed();
+  }
+
+  #beginResync(table: string): void {
     this.#markedMeanwhile.clear();
     this.#run(
       [table],
@@ -249,15 +258,17 @@ export class Resyncs implements Disposable {
     );
   }
 
-  /** Returns a stale table whose resync may begin. */
-  async #findDue(): Promise<string | undefined> {
-    for (const [table, stale] of this.#state.all) {
-      // An outbox has no copies to repair, and a snapshot would send its events a second time.
-      if (stale.requestedBy === undefined && (await this.#isOutbox(table))) this.#state.complete([table], 0, 0);
-      else if (isDue(stale)) return table;
-    }
-    this.#isSearchDue = false;
-    return undefined;
+  /** Ends the staleness of a dropped table that has no topic and so no copies, such as the old table of a migration tool's swap. */
+  #checkDropped(table: string): void {
+    const sourceTopic = this.#options.database.topicOf(table);
+    this.#checkedDrops.add(table);
+    this.#run(
+      [table],
+      () => this.#support.review([sourceTopic]),
+      (starts) => {
+        if (starts.get(sourceTopic)?.topicId === '') this.#state.complete([table], 0, 0);
+      },
+    );
   }
 
   async #isOutbox(table: string): Promise<boolean> {

@@ -34,7 +34,7 @@ describe.each(KINDS)('with %s', (kind) => {
   });
 
   it('repairs a table by itself after each kind of migration', async () => {
-    const { sql, connect, stale, changes, isRepaired } = await started(ROWS);
+    const { sql, connect, stale, changes, isRepaired } = await started(ROWS, { 'table.exclude.list': '.*\\.n' });
     for (const migration of [
       `TRUNCATE t; INSERT INTO t VALUES (2, 'long'), (3, 'longer'), (4, 'long')`,
       'ALTER TABLE t MODIFY v varchar(4)',
