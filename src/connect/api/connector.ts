@@ -258,8 +258,8 @@ export interface SourceDefinition<Declared extends Settings = Settings> extends 
   read(context: SourceContext<ConfigOf<Declared>>): AsyncIterable<SourceBatch>;
   /**
    * Says what a record is before the transforms, or returns undefined if it belongs to no table. The worker compacts a topic that has only
-   * rows and deletes, and lifts the retention of a table's other topics. Records with one topic and one key schema must not be both rows and
-   * changes, because the worker stops asking about them. Default: the source has no tables.
+   * rows and deletes, and lifts the retention of a table's other topics. Records with one topic and one key schema must not be both rows
+   * and changes, because the worker stops asking about them. Default: the source has no tables.
    */
   describeRow?(record: ConnectRecord, config: ConfigOf<Declared>): RowKind | undefined;
   /** Whether `tasks` and `read` change nothing in the other system, so that a preview may take a first record. Default: false. */

@@ -127,7 +127,7 @@ export interface ResyncSupport {
    * @throws ConnectorError if the transforms have routed that topic's records by their content; FlotillaError TOPIC_AUTHORIZATION_FAILED
    */
   mark(sourceTopic: string): Promise<{ readonly topic: string; readonly mark: TopicCursor }>;
-  /** Names the topics of the source's tables before the transforms, so that the worker knows which share a topic. Call it before any record. */
+  /** Names the tables' topics before the transforms, so that the worker knows which will share one. Call it before any record. */
   expectTables(sourceTopics: readonly string[]): Promise<void>;
   /**
    * Gives the topics of these tables the settings that keep their rows, and returns where each begins, by its name before the transforms.

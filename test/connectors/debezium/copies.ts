@@ -7,7 +7,7 @@ import { Resyncs } from '../../../connectors/common/debezium/resync/resyncs.ts';
 
 type Fields = Record<string, unknown>;
 
-/** Routes a table `outbox`, and leaves the others alone. No resync brings back an outbox's events, so a lost position fails such a source. */
+/** Routes only a table `outbox`. No resync brings back an outbox's events, so a lost position fails such a source. */
 export const WITH_OUTBOX = {
   transforms: 'outbox',
   'transforms.outbox.type': 'io.debezium.transforms.outbox.EventRouter',

@@ -46,7 +46,7 @@ export async function setUpResyncs(server: PostgresqlServer, statements: string,
       await connect.ask((all, call) => all.resync(NAME, request, call));
       releaseResyncs();
     },
-    /** Empties the copies of dropped tables, waits until no table is stale, and checks that the last record of each key then equals these tables. */
+    /** Empties the copies of dropped tables, waits until no table is stale, and checks that the topics then equal these tables. */
     async expectEqual(...tables: string[]) {
       await untilCompared();
       await until(async () => {

@@ -2,7 +2,6 @@
  * Reads keys as a consumer that compares their values does. A key's bytes can change while the row stays the same, as when its column goes
  * from INT to BIGINT, or the key gains a column.
  */
-import { isDeepStrictEqual } from 'node:util';
 import { toBase64 } from '../../../base/base64.ts';
 import { byIdentity } from '../../../base/cache.ts';
 import { isObject } from '../../../base/json/exact.ts';
@@ -57,7 +56,7 @@ export async function readLogicalKey(
 
 /** Whether two keys have the same values in the same order, whatever their fields are called. */
 export function hasSameValues(a: LogicalKey, b: LogicalKey): boolean {
-  return isDeepStrictEqual([...a.fields.values()], [...b.fields.values()]);
+  return canonicalJson([...a.fields.values()]) === canonicalJson([...b.fields.values()]);
 }
 
 /** Reads a key that an earlier configuration has written with another converter. */

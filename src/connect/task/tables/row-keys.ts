@@ -1,9 +1,9 @@
 /** Finds out whether a record's key still identifies its row after the source's transforms. Compaction would lose rows otherwise. */
-import { isDeepStrictEqual } from 'node:util';
 import { concat } from '../../../base/bytes.ts';
 import { Decimal } from '../../../values/decimal.ts';
 import type { ConnectRecord, Value } from '../../api/record.ts';
 import type { ProbeResult } from '../../api/resync.ts';
+import { canonicalJson } from '../../cluster/source-offsets.ts';
 import { isStruct } from '../sweep/logical-keys.ts';
 
 type Probe = (record: ConnectRecord) => Promise<ProbeResult>;
@@ -16,7 +16,7 @@ export async function keepsKeysApart(probe: Probe, record: ConnectRecord, transf
   for (const neighbour of neighboursOf(record)) {
     if (neighbour === undefined) return false;
     const transformed = await probe(neighbour);
-    if (isDeepStrictEqual(transformed.record.key, transformedKey)) return false;
+    if (canonicalJson(transformed.record.key) === canonicalJson(transformedKey)) return false;
   }
   return true;
 }

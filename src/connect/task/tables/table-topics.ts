@@ -1,5 +1,4 @@
 /** Gives the topics of a source's tables the settings that keep their rows. ADR 56 has the reasons. */
-import { isDeepStrictEqual } from 'node:util';
 import { abortError } from '../../../base/abort.ts';
 import { FlotillaError, sentenceOf } from '../../../base/errors.ts';
 import { pause } from '../../../base/pause.ts';
@@ -8,6 +7,7 @@ import type { TopicInfo, TopicSpec } from '../../../client/index.ts';
 import { isOutage } from '../../api/errors.ts';
 import type { TopicStart } from '../../api/resync.ts';
 import type { RawConfig } from '../../api/settings.ts';
+import { canonicalJson } from '../../cluster/source-offsets.ts';
 import { type Attempt, createJobContext } from '../attempt.ts';
 import { type Pipeline, withRecordDefaults } from '../pipeline.ts';
 import { readTopic } from '../source-topic.ts';
@@ -16,6 +16,8 @@ import { TableRoutes, type TableTopic } from './table-routes.ts';
 
 /** How long the brokers get to learn that a topic takes records without a key again. */
 const SPREAD_MS = 1_000;
+
+const isSame = (a: RawConfig, b: RawConfig) => canonicalJson(a) === canonicalJson(b);
 
 /** The topics of one task's tables. They are adjusted before a new kind of record is written, and at each {@link review}. */
 export class TableTopics {
@@ -88,8 +90,8 @@ export class TableTopics {
     if (hasNoPolicy(configs) && !table.hasRows && !table.hasChanges) await this.#noteStoredRecords(topic);
     // A router may have brought another connector's records here since the last look.
     if (table.hasRows && !table.sources.has(topic)) await this.#noteSharing(topic);
-    const isRight = isDeepStrictEqual(withTableRetention(configs, this.#retentionOf(topic, table)), { ...configs });
-    return isRight ? configs : this.#adjust(topic, table);
+    const wanted = withTableRetention(configs, this.#retentionOf(topic, table));
+    return isSame(wanted, configs) ? configs : this.#adjust(topic, table);
   }
 
   /** Learns from the first records of a quiet table's topic. With transforms, those do not show what the source has written. */
@@ -139,7 +141,7 @@ export class TableTopics {
   async #change(found: TopicInfo, wanted: RawConfig): Promise<RawConfig> {
     const { client, rights, environment, signal } = this.#attempt;
     const { name: topic, configs } = found;
-    if (isDeepStrictEqual(wanted, { ...configs })) return configs;
+    if (isSame(wanted, configs)) return configs;
     const endsCompaction = isCompacted(configs) && !isCompacted(wanted);
     const { warn } = createJobContext(this.#attempt);
     try {
