@@ -160,6 +160,7 @@ describe("a rollback of Nessie's branch", () => {
 
   it('is not suspected because of records that the sink has left out or rejected', async () => {
     const { scene } = await sceneOnBranch();
+    await scene.table.create({ id: 'long' });
     await scene.write([keyed(0), tombstone(0), { value: { id: 'text' } }]);
     await scene.restart();
     await scene.write([keyed(1)]);
