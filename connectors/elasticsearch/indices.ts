@@ -1,6 +1,7 @@
 /** Creates each index or data stream before its first record, and gives it a mapping if it has none. */
-import { ConnectorError, plainJson } from 'flotilla/connect';
-import type { BulkAction } from './action.ts';
+import { ConnectorError, plainJson, type SinkContext, type SinkRecord } from 'flotilla/connect';
+import { refusePartialCopy } from '../common/earlier-records.ts';
+import type { BulkAction, IndexTarget } from './action.ts';
 import { mappingOf, PLAIN_COPY_MAPPING } from './document.ts';
 import type { Answer, Server } from './server.ts';
 import { type Config, isDataStream } from './settings.ts';
@@ -10,13 +11,15 @@ export const MAX_REMEMBERED = 10_000;
 
 export class Indices {
   readonly #server: Server;
+  readonly #context: SinkContext<Config>;
   readonly #config: Config;
   /** The indices that exist, and whether each has a mapping. */
   readonly #known = new Map<string, boolean>();
 
-  constructor(server: Server, config: Config) {
+  constructor(server: Server, context: SinkContext<Config>) {
     this.#server = server;
-    this.#config = config;
+    this.#context = context;
+    this.#config = context.config;
   }
 
   async prepare(actions: readonly BulkAction[]): Promise<void> {
@@ -28,7 +31,7 @@ export class Indices {
       const isMapped = form.isMapped && verb !== 'delete' && (ofSchema !== undefined || form.isCopy);
       if (known === false && !isMapped) continue;
       const mapping = isMapped ? plainJson(undefined, ofSchema ? mappingOf(ofSchema, form) : PLAIN_COPY_MAPPING) : undefined;
-      await this.#prepare(target.index, mapping);
+      await this.#prepare(target, record, mapping);
       if (this.#known.size >= MAX_REMEMBERED) this.#known.clear();
       this.#known.set(target.index, isMapped);
     }
@@ -39,12 +42,13 @@ export class Indices {
     this.#known.delete(index);
   }
 
-  async #prepare(index: string, mapping: string | undefined): Promise<void> {
+  async #prepare({ index, form }: IndexTarget, first: SinkRecord, mapping: string | undefined): Promise<void> {
     const path = `/${encodeURIComponent(index)}`;
     let found = await this.#server.request('GET', `${path}/_mapping`);
     if (found.status === 404) {
       if (this.#config['external.resource.usage'] !== 'disabled')
         throw new ConnectorError(`${index} does not exist. Create it, or correct topic.to.external.resource.mapping.`);
+      if (form.isCopy) await refusePartialCopy(this.#context, `The index ${index}`, first, ({ topic }) => topic === first.topic);
       const isStream = isDataStream(this.#config);
       const created = await this.#server.request('PUT', isStream ? `/_data_stream${path}` : path);
       const advice = isStream ? 'A data stream needs an index template that matches its name.' : "Create it, or check the user's rights.";

@@ -38,7 +38,7 @@ const behavior = {
     const server = new Server(context, context.task);
     return {
       server,
-      indices: new Indices(server, context.config),
+      indices: new Indices(server, context),
       mappings: new CopyMappings(context, server),
       positionIds: new PositionIds(context, server),
       conflicts: new Conflicts(context, server),

@@ -3,6 +3,7 @@
 import { hash } from 'node:crypto';
 import { ConnectorError, DataError, type Held, OutageError, type SinkContext, type SinkPartition, type SinkRecord } from 'flotilla/connect';
 import { assert } from '../../common/assert.ts';
+import { hasRecord } from '../../common/earlier-records.ts';
 import { formatNames } from '../../common/names.ts';
 import type { Config } from '../settings.ts';
 import {
@@ -34,8 +35,6 @@ export interface SourceProgress extends SinkPartition {
 }
 
 const keyOf = ({ topic, partition }: SinkPartition) => `${topic}-${partition}`;
-/** How far a task looks for a record that a table lacks. A table to which few records are routed always has a long gap. */
-const MAX_CHECKED_OFFSETS = 100_000;
 const ONE_PARTITION =
   'Partitions have no order, so give the topic one partition, or skip the event and take a new snapshot into a new table.';
 
@@ -268,13 +267,12 @@ export class TableProgress {
    * Whether the connector's group has acknowledged a record that the table should have, and lacks. That reveals a rollback in Nessie even
    * if the copy of the offsets is missing or behind. A gap alone proves nothing, because transactions and filters leave gaps too.
    */
-  async #lacksRecords(stored: PartitionOffsets, firstOffset: number, wouldWrite: (record: SinkRecord) => boolean): Promise<boolean> {
-    const { topic, partition } = stored;
-    const from = stored.offset + 1;
-    const before = Math.min(firstOffset, from + MAX_CHECKED_OFFSETS);
-    if (from >= before) return false;
-    for await (const record of this.#context.readAgain({ topic, partition, offset: from }, before)) if (wouldWrite(record)) return true;
-    return false;
+  #lacksRecords(
+    { topic, partition, offset }: PartitionOffsets,
+    firstOffset: number,
+    wouldWrite: (record: SinkRecord) => boolean,
+  ): Promise<boolean> {
+    return hasRecord(this.#context, { topic, partition, offset: offset + 1 }, firstOffset, wouldWrite);
   }
 
   #loadOffsets(): TableOffsets {

@@ -13,8 +13,9 @@ import {
   type SinkRecord,
   type SinkResync,
 } from 'flotilla/connect';
+import { refusePartialCopy } from '../../common/earlier-records.ts';
 import { requireKnownTypes } from '../../common/schemaless.ts';
-import { isViewRecord, withTextKey } from '../../common/table-records.ts';
+import { isTableRecord, isViewRecord, withTextKey } from '../../common/table-records.ts';
 import { changeOf } from '../rows/changes.ts';
 import { newValuesOf } from '../rows/schemaless-events.ts';
 import { type Config, createsTables, tableConfigOf } from '../settings.ts';
@@ -170,11 +171,6 @@ export class IcebergSink {
     return this.#writers.get(name)?.hasKeyColumn === false ? record : withTextKey(record);
   }
 
-  #isRoutedTo(name: string, record: SinkRecord): boolean {
-    const routed = convertEach([record], { reject: () => {} }, this.#tablesOf);
-    return routed.some((names) => names.includes(name));
-  }
-
   #leaveOut(record: SinkRecord): void {
     const { config, ignore } = this.#context;
     if (isSweepRecord(record)) return;
@@ -194,7 +190,11 @@ export class IcebergSink {
       if (!this.#loaded.has(name)) await writer.table.refresh();
       this.#loaded.add(name);
       const firstOffset = this.#firstOffsets.get(keyOf(record.origin)) ?? record.origin.offset;
-      await writer.progress.addPartition(record.origin, firstOffset, (each) => this.#isRoutedTo(name, each) && writer.wouldWrite(each));
+      await writer.progress.addPartition(
+        record.origin,
+        firstOffset,
+        (each) => this.#tablesOf(each).includes(name) && writer.wouldWrite(each),
+      );
     }
     const source = writer.progress.sourceOf(record.origin) as SourceProgress;
     if (writer.add(record, source, false)) return;
@@ -221,6 +221,8 @@ export class IcebergSink {
       if (kind === 'tombstone' && !deletes) ignore(record, TOMBSTONE);
       if (kind !== 'append' && kind !== 'upsert') return undefined;
       checkArrival(this.#context, name, undefined, { topic: record.topic, changesRows: kind === 'upsert' }, []);
+      const isForTable = (each: SinkRecord) => this.#tablesOf(each).includes(name);
+      if (kind === 'upsert' && isTableRecord(record)) await refusePartialCopy(this.#context, `The table ${name}`, record, isForTable);
       const rows = samples() as [RowSample, ...RowSample[]];
       const newValues = newValuesOf(rows, () => false);
       await requireKnownTypes(this.#context, newValues);

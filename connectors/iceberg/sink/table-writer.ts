@@ -144,21 +144,18 @@ export class TableWriter {
     return true;
   }
 
-  /** Whether {@link add} would store a record, and neither leave it out nor reject it. It changes nothing. */
+  /**
+   * Whether {@link add} would store a record, and not leave it out. It changes nothing.
+   * @throws DataError if the record is bad
+   */
   wouldWrite(record: SinkRecord): boolean {
-    try {
-      const change = this.changeOf(record);
-      if (!('after' in change)) return !isSweepRecord(record) && (change.kind !== 'tombstone' || this.#deletesByTombstones(record));
-      // A rollback also removes the columns that were added since.
-      const mayGrow = this.#context.config['iceberg.tables.evolve-schema-enabled'];
-      const { mapping } = this.#view;
-      if (mayGrow && planSchemaEvolution(this.table, inferRowType({ record, change }, [])) !== undefined) return true;
-      mapping.convertQuietly(change.after);
-      return true;
-    } catch (error) {
-      if (error instanceof DataError) return false;
-      throw error;
-    }
+    const change = this.changeOf(record);
+    if (!('after' in change)) return !isSweepRecord(record) && (change.kind !== 'tombstone' || this.#deletesByTombstones(record));
+    // A rollback also removes the columns that were added since.
+    const mayGrow = this.#context.config['iceberg.tables.evolve-schema-enabled'];
+    if (mayGrow && planSchemaEvolution(this.table, inferRowType({ record, change }, [])) !== undefined) return true;
+    this.#view.mapping.convertQuietly(change.after);
+    return true;
   }
 
   /** Changes the table's key and columns to fit a record. See `TableAdaptation.adapt`. */

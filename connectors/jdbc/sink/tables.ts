@@ -1,5 +1,6 @@
 /** Looks up the sink's target tables on one database connection, and creates them or adds columns to them. */
-import { ConnectorError, type SinkContext } from 'flotilla/connect';
+import { ConnectorError, type SinkContext, type SinkRecord } from 'flotilla/connect';
+import { refusePartialCopy } from '../../common/earlier-records.ts';
 import { requireKnownTypes } from '../../common/schemaless.ts';
 import { isCaptured } from '../../common/table-records.ts';
 import { type Connection, type NewColumn, quotedName, type TableName } from '../dialect.ts';
@@ -63,6 +64,7 @@ export class Tables {
     if (known !== undefined && hasAll(known)) return known;
     const found = await this.describe(table);
     if (found === undefined && !config['auto.create']) throw missingTable(table);
+    if (found === undefined) await this.#refusePartialCopy(table, written[0]?.record);
     if (found === undefined && this.#seen.has(quotedName(table))) this.#warnOfDropped(quotedName(table));
     if (found !== undefined && (hasAll(found) || !config['auto.evolve'])) return found;
     const captured = written.filter(({ record }) => isCaptured(record));
@@ -70,6 +72,14 @@ export class Tables {
     await requireKnownTypes(this.#context, newValues);
     await this.#connection.sink.defining(table, () => this.#define(table, written));
     return this.describe(table);
+  }
+
+  async #refusePartialCopy(table: TableName, first: SinkRecord | undefined): Promise<void> {
+    const { config } = this.#context;
+    if (first === undefined || !config.isCopy || config['insert.mode'] !== 'upsert') return;
+    const target = this.#mapping.targetOf(first);
+    const isForTable = (record: SinkRecord) => this.#mapping.targetOf(record) === target;
+    await refusePartialCopy(this.#context, `The table ${quotedName(table)}`, first, isForTable);
   }
 
   #warnOfDropped(name: string): void {

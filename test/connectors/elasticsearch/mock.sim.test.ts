@@ -87,6 +87,20 @@ describe('documents', () => {
     expect(puts).toEqual(['/docs', '/docs/_mapping', '/docs', '/docs/_mapping']);
   });
 
+  it('of a view stop the task if their index was deleted, because a new one would lack the earlier rows', async () => {
+    let isGone = false;
+    const { run, done, send, connect } = await start({
+      item: () => isGone && [404, 'index_not_found_exception'],
+      request: ({ method }, response) => isGone && method === 'GET' && response.writeHead(404).end('{}'),
+    });
+    const rowOf = (id: number) => ({ key: `{"id":${id}}`, value: `{"id":${id}}`, headers: { 'flotilla.view': '1_a' } });
+    await run([rowOf(1)], { 'key.converter': 'JsonConverter' });
+    await done({ records: 1 });
+    isGone = true;
+    await send('Docs', [rowOf(2)]);
+    expect(await connect.failure('c')).toContain('reset its offsets');
+  });
+
   // https://github.com/confluentinc/kafka-connect-elasticsearch/issues/662
   it('come from the well-known example on plain JSON, and have no _type', async () => {
     const { connect, send, done, url, bulks } = await start({}, { defaults: undefined });

@@ -2,7 +2,7 @@
 import { LOGICAL, type Struct, VIEW_HEADER } from 'flotilla/connect';
 import { expect, it } from 'vitest';
 import { withServer } from '../with-server.ts';
-import { type Given, keyed, Scene, structOf, tombstone } from './scene.ts';
+import { deliver, type Given, keyed, Scene, structOf, tombstone } from './scene.ts';
 import { startIceberg } from './server.ts';
 
 const server = withServer(startIceberg);
@@ -29,6 +29,14 @@ it("a view's dates are not mixed with their numbers from before they had a type"
   const valueSchema = structOf({ day: { type: 'int32', name: LOGICAL.date } });
   await expect(scene.write([{ ...ofView({ id: 2 }, { day: 19_001 }), valueSchema }])).rejects.toThrow(/drop the table/);
   expect(await scene.table.columns()).toMatchObject({ day: 'long' });
+});
+
+it('no copy is created in the middle of its topic', async () => {
+  const scene = sceneOf();
+  const records = scene.records([ofView({ id: 1 }, { id: 1 }), ofView({ id: 2 }, { id: 2 })]);
+  await expect(deliver(await scene.task(), records.slice(1))).rejects.toThrow(/reset its offsets/);
+  await deliver(await scene.restart(), records);
+  expect(await scene.table.ids()).toEqual([1, 2]);
 });
 
 it("a view keeps its own key in the user's table", async () => {

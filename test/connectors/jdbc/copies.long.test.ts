@@ -145,6 +145,21 @@ describe('a sink', () => {
     expect([await failure(), await rows('SELECT pg_typeof(day) FROM t')]).toEqual([expect.stringContaining('drop the table'), ['numeric']]);
   });
 
+  it('stops if its table was dropped, and fills a new one after a reset of its offsets', async () => {
+    const { add, sink, hasRows, failure, run, setState, connect } = await start();
+    await add(event('c', 1), event('c', 2));
+    await sink();
+    await hasRows('SELECT COUNT(*) FROM t', ['2']);
+    await run('DROP TABLE t');
+    await add(event('c', 3));
+    expect(await failure()).toMatch(/does not exist, and the connector is past some rows.*reset its offsets/);
+    await setState('STOPPED');
+    await connect.ask((all, call) => all.alterOffsets('c', undefined, call));
+    await setState('RUNNING');
+    await expect.poll(() => connect.status('c').then(({ tasks }) => tasks[0]?.state)).toBe('RUNNING');
+    await hasRows('SELECT id FROM t ORDER BY id', ['1', '2', '3']);
+  });
+
   it('appends the records of an ordinary topic, whatever their keys', async () => {
     const { add, sink, hasRows } = await start('jdbc-sink', 'CREATE TABLE t (n int)');
     await add({ key: '{"id":1}', value: '{"n":1}' }, { key: '{"id":1}', value: '{"n":2}' });
