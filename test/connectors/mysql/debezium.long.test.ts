@@ -2,8 +2,9 @@
 import { join } from 'node:path';
 import { parseExact } from 'flotilla/connect';
 import { type GivenConfig, TestConnect } from 'flotilla/connect/testing';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { jarsOf } from '../../interop/java/jvm.ts';
+import { holdResyncs } from '../debezium/copies.ts';
 import { forget, forgetNullableDefaults, type Json, type Line, runDebezium, type Text, topicDifferences } from '../debezium.ts';
 import { connectorsIn } from '../shipped.ts';
 import { changesOf, DEBEZIUM_DEFAULTS, LAST_ID, MODES, tablesOf } from './debezium-cases.ts';
@@ -35,6 +36,9 @@ const INTENDED = [
   /\/(doc|comment): ours (undefined|null), Debezium's "(four|two)"$/,
   /^mode\d\/.*\/columns\/26\/(autoIncremented|generated): ours true/,
 ];
+
+// Debezium does not resync a table after a migration.
+beforeEach(holdResyncs);
 
 let jars: string;
 beforeAll(async () => {

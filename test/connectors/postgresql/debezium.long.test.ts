@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { parseExact } from 'flotilla/connect';
 import type { GivenConfig } from 'flotilla/connect/testing';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { literal } from '../../../connectors/postgresql/connection.ts';
 import { jarsOf } from '../../interop/java/jvm.ts';
 import { SEED } from '../../seeds.ts';
+import { holdResyncs } from '../debezium/copies.ts';
 import {
   differences,
   forget,
@@ -27,6 +28,9 @@ beforeAll(async () => {
   [server, jars] = await Promise.all([PostgresqlServer.start(), jarsOf(join(import.meta.dirname, 'pom.xml'))]);
 });
 afterAll(() => server.close());
+
+// Debezium does not resync a table after a migration.
+beforeEach(holdResyncs);
 
 const startDebezium = (configs: readonly GivenConfig[]) =>
   runDebezium(

@@ -197,6 +197,7 @@ describe('a snapshot', () => {
   });
 
   test('does not take a table that was rewritten meanwhile for empty', async () => {
+    holdResyncs();
     const { sql, create, gate, changes, until } = await setUpGated(
       `${TABLE} ${fill('t', 20)} CREATE TABLE later (id int PRIMARY KEY); ${fill('later', 2)}`,
     );

@@ -8,6 +8,7 @@ import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import type { GivenConfig } from 'flotilla/connect/testing';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { testCertificates } from '../../security/certificates.ts';
+import { holdResyncs } from '../debezium/copies.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { brief, NAME, replay, setUp } from './capture.ts';
 
@@ -204,6 +205,7 @@ describe('records', () => {
   });
 
   test('a change is read as the table was at its time', async () => {
+    holdResyncs();
     const { sql, start, stop, resume, changes, records } = await setUp(server, `${TABLE} CREATE TYPE mood AS ENUM ('ok')`);
     await start({ 'publication.autocreate.mode': 'all_tables' });
     await stop();
@@ -231,6 +233,7 @@ describe('records', () => {
 
   // https://github.com/airbytehq/airbyte/issues/30518
   test('an unchanged TOAST value is the placeholder that is set, and never null', async () => {
+    holdResyncs();
     const { sql, start, changes } = await setUp(
       server,
       `${TABLE} ALTER TABLE t ALTER note SET STORAGE EXTERNAL; UPDATE t SET note = repeat('x', 9000)`,

@@ -149,13 +149,14 @@ describe('planted differences', () => {
     const report = await whileChanging(query, () => verify('pg', 'PUBLIC.orders', 'reports'));
     expect(certain(linesOf(report))).toEqual(['missing 1', 'extra 0', 'different 3: note']);
 
-    await query('TRUNCATE orders');
-    expect(await verify('pg', 'public.orders', 'reports')).toMatchObject({ outcome: 'different', source_rows: 0, counts: { extra: ROWS } });
     const { err } = await run('verify', 'pg', 'public.orders');
     const [, advice = ''] = /`flotilla connect (resync .*)`/.exec(err) ?? [];
-    await query("INSERT INTO orders VALUES (1, 1, 'new')");
     expect((await run(...advice.split(' '), '--wait')).code).toBe(0);
-    expect(await verify('pg', 'public.orders', 'reports')).toMatchObject({ outcome: 'equal', copy_rows: 1 });
+    expect(await verify('pg', 'public.orders', 'reports')).toMatchObject({ outcome: 'equal' });
+    await query("TRUNCATE orders; INSERT INTO orders VALUES (1, 1, 'new')");
+    await expect
+      .poll(() => verify('pg', 'public.orders', 'reports'), { timeout: 120_000 })
+      .toMatchObject({ outcome: 'equal', copy_rows: 1 });
     expect((await run('verify', 'pg', 'orders')).err).toContain('Did you mean public.orders?');
   });
 

@@ -3,6 +3,7 @@ import type { GivenConfig } from 'flotilla/connect/testing';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { SEED, upTo } from '../../../seeds.ts';
 import { CHUNK_SIZE, checkChurn, ROWS } from '../../debezium/churn.ts';
+import { holdResyncs } from '../../debezium/copies.ts';
 import { copyOf, type Row, readIds, snapshotsOf, where } from '../../debezium/snapshots.ts';
 import type { Kind, Mysql } from '../server.ts';
 import { brief, KINDS, NAME, numbers, setUp, withBinlog } from './scene.ts';
@@ -127,6 +128,7 @@ describe.each(KINDS)('%s', (kind) => {
   test.each([`TRUNCATE t; INSERT INTO t VALUES (2, 5, 0, 'new')`, `ALTER TABLE t ADD note int FIRST; UPDATE t SET note = 1`])(
     'a chunk is right after %s',
     async (statements) => {
+      holdResyncs();
       const { t, session, isIn, begin, ended, hold, expectCopy } = await started(server(), tableOf(4), { 'skipped.operations': 'none' });
       const gate = await hold();
       const id = await begin(t, gated(4));
@@ -189,6 +191,7 @@ describe.each(KINDS)('%s', (kind) => {
   });
 
   test('a table is added by a user who cannot write, with the schema of its changes, and is then no longer stale', async () => {
+    holdResyncs();
     const scene = await setUp(server(), tableOf(2));
     const { database, sql, start, stale, records, catchUp } = scene;
     await sql(`CREATE USER ${database} IDENTIFIED BY 'secret';

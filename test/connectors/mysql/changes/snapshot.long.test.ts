@@ -1,5 +1,6 @@
 import type { SourceDefinition } from 'flotilla/connect';
 import { describe, expect, it } from 'vitest';
+import { holdResyncs } from '../../debezium/copies.ts';
 import { brief, KINDS, numbers, replay, SOURCES, setUp, TABLE, withBinlog } from './scene.ts';
 
 describe.each(KINDS)('with %s', (kind) => {
@@ -94,6 +95,7 @@ describe.each(KINDS)('with %s', (kind) => {
   });
 
   it('goes on from a newer state if the columns of an unread table change their names', async () => {
+    holdResyncs();
     const { plugins, isReached, open } = gated();
     const tables = `${TABLE}; INSERT INTO t VALUES (1, ''), (2, ''); CREATE TABLE u (a int, b int); INSERT INTO u VALUES (1, 2)`;
     const { sql, create, catchUp, changes, until } = await setUp(server(), tables, { plugins });
@@ -132,6 +134,7 @@ describe.each(KINDS)('with %s', (kind) => {
   });
 
   it('applies the lists of columns, the keys and the statements of the configuration, and marks a table that is added', async () => {
+    holdResyncs();
     const tables = `${TABLE}; INSERT INTO t VALUES (1, 'a'), (2, 'b'); CREATE TABLE u LIKE t`;
     const { start, records, stale, database } = await setUp(server(), tables);
     await start({

@@ -1,5 +1,9 @@
-import { describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it } from 'vitest';
+import { holdResyncs } from '../../debezium/copies.ts';
 import { brief, KINDS, NAME, numbers, replay, setUp, TABLE, withBinlog } from './scene.ts';
+
+// These tests look at the stream's own records and marks.
+beforeEach(holdResyncs);
 
 describe.each(KINDS)('with %s', (kind) => {
   const server = withBinlog(kind);
