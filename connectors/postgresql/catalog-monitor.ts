@@ -10,7 +10,7 @@ import { failoverWarning } from './failover.ts';
 import { findUnreadKeyless } from './keyless.ts';
 import { PUBLICATION_FINDINGS, publicationFindings } from './publication/findings.ts';
 import { setFullIdentities } from './publication/identity.ts';
-import { routeOf } from './publication/publication.ts';
+import { managesPublication, routeOf } from './publication/publication.ts';
 import { findRefusals, refuse } from './publication/refusals.ts';
 import type { Session } from './session.ts';
 import { findSlot } from './slot.ts';
@@ -107,8 +107,8 @@ export class CatalogMonitor {
    * @param restartMs When to do that for a table that is new in this reading.
    */
   #restartForKeyless(reading: CatalogReading, restartMs: number): void {
-    const { config, context } = this.#session;
-    if (config['publication.autocreate.mode'] !== 'filtered') return;
+    const { context } = this.#session;
+    if (!managesPublication(this.#session)) return;
     for (const table of findUnreadKeyless(this.#session, reading, this.#detector.fingerprints.tables)) {
       const dueMs = this.#restartMs.get(table.oid) ?? restartMs;
       this.#restartMs.set(table.oid, dueMs);

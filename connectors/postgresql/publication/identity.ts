@@ -5,15 +5,16 @@
 import { dotted } from '../../common/debezium/filters.ts';
 import type { Database, ListedTable } from '../catalog.ts';
 import { type Connection, qualified } from '../connection.ts';
-import { obstacleOf, type Publication, routeOf } from './publication.ts';
+import { managesPublication, obstacleOf, type Publication, routeOf } from './publication.ts';
 
 /** ALTER TABLE blocks the application's statements while it waits for its lock, so it gives up soon. */
 const LOCK_TIMEOUT = '200ms';
 
 /** Whether the connector must and may give a table REPLICA IDENTITY FULL. It leaves a user's REPLICA IDENTITY NOTHING alone. */
-export function needsFullIdentity({ config, filters, server }: Database, publication: Publication, table: ListedTable): boolean {
+function needsFullIdentity(database: Database, publication: Publication, table: ListedTable): boolean {
+  const { filters, server } = database;
   if (table.hasFullIdentity || table.identityColumns.length > 0 || !table.mayGetIdentity) return false;
-  if (config['publication.autocreate.mode'] !== 'filtered' || !(publication.operations.u || publication.operations.d)) return false;
+  if (!managesPublication(database) || !(publication.operations.u || publication.operations.d)) return false;
   const isWanted = filters.signals(table) || [table, ...table.ancestors].some(filters.table);
   if (!isWanted || routeOf(publication, table) === undefined) return false;
   return obstacleOf(publication, { ...table, hasFullIdentity: true }, server) === undefined;

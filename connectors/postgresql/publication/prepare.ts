@@ -8,7 +8,16 @@ import { qualified, quoted, stateOf } from '../connection.ts';
 import { PositionLost } from '../lost-position.ts';
 import { IDENTITY_ADVICE } from './findings.ts';
 import { lastingObstacleOf, setFullIdentities } from './identity.ts';
-import { GENERATED_VERSION, OPERATIONS, obstacleOf, ownEntryOf, type Publication, readPublication, routeOf } from './publication.ts';
+import {
+  GENERATED_VERSION,
+  managesPublication,
+  OPERATIONS,
+  obstacleOf,
+  ownEntryOf,
+  type Publication,
+  readPublication,
+  routeOf,
+} from './publication.ts';
 import { findRefusals, refuse } from './refusals.ts';
 
 /** The statements that would create or update the publication, and what would result from them. */
@@ -72,7 +81,7 @@ export async function ensurePublished(database: Database, publication: Publicati
   const tables = await listTables(sql);
   const parts = tables.filter((each) => [each, ...each.ancestors].some((part) => part.oid === oid));
   const isMissing = (part: ListedTable) => part.oid === oid && part.isLogged && routeOf(publication, part) === undefined;
-  const added = config['publication.autocreate.mode'] === 'filtered' ? parts.filter(isMissing) : [];
+  const added = managesPublication(database) ? parts.filter(isMissing) : [];
   const after = withTableChanges(publication, added);
   refuse(findRefusals(database, after, tables).filter(({ table }) => table?.oid === oid));
   if (added.length === 0) return;
@@ -89,7 +98,7 @@ export async function ensurePublished(database: Database, publication: Publicati
 export async function narrowPublication(database: Database, found: Publication, tables: readonly ListedTable[]): Promise<boolean> {
   const { sql, config } = database;
   const name = config['publication.name'];
-  if (config['publication.autocreate.mode'] !== 'filtered' || found.all === undefined || !found.isOwn) return false;
+  if (!managesPublication(database) || found.all === undefined || !found.isOwn) return false;
   if (!(await isOnlyReader(database))) return false;
   const narrow = withTableChanges({ ...found, all: undefined }, wantedOf(database, tables));
   // Both statements share one transaction, so the slot never meets a change without a publication.
@@ -105,7 +114,8 @@ export async function planPublication(database: Database): Promise<PublicationPl
   const found = await readPublication(sql, server, name);
   const wanted = wantedOf(database, tables);
   const unchanged = { tables, found, planned: found ?? emptyPublication(database, wanted), statements: [] };
-  if (found !== undefined) return mode === 'filtered' && found.all === undefined ? planChange(database, unchanged, wanted) : unchanged;
+  if (found !== undefined)
+    return managesPublication(database) && found.all === undefined ? planChange(database, unchanged, wanted) : unchanged;
   if (mode !== 'disabled') return planCreation(database, unchanged, wanted);
   return { ...unchanged, lack: `The publication ${name} does not exist. Create it, or change publication.autocreate.mode.` };
 }

@@ -1,5 +1,5 @@
 /** Reads publications, and models PostgreSQL's rules for which changes they send, so that these also apply to a planned publication. */
-import type { ListedTable, Server } from '../catalog.ts';
+import type { Database, ListedTable, Server } from '../catalog.ts';
 import type { Connection } from '../connection.ts';
 
 /** A table, a schema or all tables, as a part of a publication. */
@@ -44,6 +44,11 @@ export const GENERATED_VERSION = 18;
 const FILTER_VERSION = 15;
 const FILTERS = `, prqual IS NOT NULL AS "hasRowFilter", CASE WHEN prattrs IS NOT NULL THEN ARRAY(SELECT attname::text FROM pg_attribute
   WHERE attrelid = prrelid AND attnum > 0 AND NOT attisdropped AND attnum <> ALL (prattrs)) END AS omitted`;
+
+/** Whether the connector keeps an existing publication in step with the captured tables. It cannot on a standby, which is read-only. */
+export function managesPublication({ config, server }: Database): boolean {
+  return config['publication.autocreate.mode'] === 'filtered' && !server.isStandby;
+}
 
 export async function readPublication(sql: Connection, { version }: Server, name: string): Promise<Publication | undefined> {
   const [found] = await sql.query<

@@ -70,8 +70,7 @@ afterAll(() => server.close());
 test.each(seeds([1, 2], 2))('each topic ends equal to its table (seed %d)', async (seed) => {
   const random = new SeededRandom(seed);
   const tables = TABLES.map((name) => `${create(name)}; ${fill(name, 0)};`);
-  // A filtered publication needs one table that always exists.
-  const setup = `CREATE TYPE mood AS ENUM ('p', 'q'); CREATE TABLE anchor (id int PRIMARY KEY); ${tables.join('')}`;
+  const setup = `CREATE TYPE mood AS ENUM ('p', 'q'); ${tables.join('')}`;
   const { connect, cluster, start, sql, expectEqual } = await setUpResyncs(server, setup);
   await start({
     ...AUTOMATIC,

@@ -87,7 +87,7 @@ test('inserts, updates, deletes, a changed key and an altered table', async () =
   }
 });
 
-test('a truncate and an unchanged large value are reported, and their advice repairs the rows', async () => {
+test('an unchanged large value stays, and a resync removes the rows of a truncate', async () => {
   const { sql, startHeld, catchUp, records, resync, expectEqual } = await setUpResyncs(
     server,
     `CREATE TABLE t (id int PRIMARY KEY, n int, body text); ALTER TABLE t ALTER body SET STORAGE EXTERNAL;
@@ -97,8 +97,7 @@ test('a truncate and an unchanged large value are reported, and their advice rep
   await sql("TRUNCATE t; INSERT INTO t VALUES (2, 0, repeat('x', 9000)); UPDATE t SET n = 1");
   await catchUp();
   const ask = async () => answer(worldOf(await records('db.public.t')), 'SELECT id, length(body) FROM t ORDER BY id');
-  expect(await ask()).toMatchObject({ text: '1 1, 2 null', failed: 2 });
-  await sql('ALTER TABLE t REPLICA IDENTITY FULL');
+  expect(await ask()).toMatchObject({ text: '1 1, 2 9000' });
   await resync({ tables: ['public.t'] });
   await expectEqual('t');
   await sql('UPDATE t SET n = 2');
