@@ -4,7 +4,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { SEED, upTo } from '../../seeds.ts';
 import { CHUNK_SIZE, checkChurn, ROWS } from '../debezium/churn.ts';
 import { staleTables } from '../debezium/copies.ts';
-import { copyOf, readIds, snapshotsOf, where } from '../debezium/snapshots.ts';
+import { copyOf, PLACEHOLDER, readIds, snapshotsOf, where } from '../debezium/snapshots.ts';
 import { exampleOf } from '../manual.ts';
 import { PostgresqlServer } from '../postgresql-server.ts';
 import { brief, NAME, setUp } from './capture.ts';
@@ -66,7 +66,10 @@ describe('a chunk never overwrites a newer change', () => {
   });
 
   test('of any kind, and the changes flow while it is read', async () => {
-    const { sql, begin, ended, hold, changes, expectCopy } = await started(tableOf(12), { 'incremental.snapshot.chunk.size': 10 });
+    const { sql, begin, ended, hold, changes, expectCopy } = await started(tableOf(12), {
+      'incremental.snapshot.chunk.size': 10,
+      'unavailable.value.placeholder': PLACEHOLDER,
+    });
     const gate = await hold(10);
     await sql('UPDATE t SET version = 1 WHERE id = 12');
     await changes('t', 1);
