@@ -26,7 +26,7 @@ export class BatchCleaner {
   readonly #lastOffset: number;
   readonly #newest: OffsetMap;
   readonly #aborted: AbortedRanges;
-  readonly #markerFloor: number;
+  readonly #transactions: CleaningOptions['transactions'];
   /**
    * The producers that have a transactional batch which compaction has kept, and whose commit marker has not been reached yet. That marker
    * must be kept too.
@@ -39,7 +39,7 @@ export class BatchCleaner {
     this.#lastOffset = lastOffset;
     this.#newest = new OffsetMap(mapBytes);
     this.#aborted = new AbortedRanges(transactions?.aborted ?? new Float64Array(0));
-    this.#markerFloor = transactions?.markerFloor ?? 0;
+    this.#transactions = transactions;
   }
 
   /** The first pass: records the newest offset of each key, until the map is full. See {@link Cleaning.note}. */
@@ -79,7 +79,7 @@ export class BatchCleaner {
     const isLast = header.baseOffset + header.lastOffsetDelta === this.#lastOffset;
     if (header.isControl) {
       const hasRecords = this.#awaitingMarker.delete(header.producerId);
-      return hasRecords || isLast || header.baseOffset >= this.#markerFloor ? batch : undefined;
+      return hasRecords || isLast || !this.#hasExpired(header) ? batch : undefined;
     }
     if (this.#isAborted(header)) return undefined;
     const cleaned = readable(() => ({ batch: cleanBatch(batch, this.#isKept, this.#options) }));
@@ -87,6 +87,12 @@ export class BatchCleaner {
     const left = cleaned?.batch ?? (cleaned === undefined || isLast ? batch : undefined);
     if (left !== undefined && header.isTransactional) this.#awaitingMarker.add(header.producerId);
     return left;
+  }
+
+  #hasExpired({ baseOffset, maxTimestamp }: BatchHeader): boolean {
+    const { markerFloor = 0, oldMarkers } = this.#transactions ?? {};
+    const isOld = oldMarkers !== undefined && baseOffset < oldMarkers.offset && maxTimestamp < oldMarkers.timeMs;
+    return isOld || baseOffset < markerFloor;
   }
 
   #isAborted({ isTransactional, producerId, baseOffset }: BatchHeader): boolean {

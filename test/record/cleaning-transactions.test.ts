@@ -17,8 +17,8 @@ function endedLog(written: readonly Step[]): TransactionalLog {
   return log;
 }
 
-function cleaned({ batches, aborted }: TransactionalLog, markerFloor: number, tombstoneFloor = 0): Uint8Array[] {
-  const transactions = { aborted: packAborted(aborted), markerFloor };
+function cleaned({ batches, aborted }: TransactionalLog, markerFloor: number, tombstoneFloor = 0, oldMarkers?): Uint8Array[] {
+  const transactions = { aborted: packAborted(aborted), markerFloor, oldMarkers };
   const cleaning = new BatchCleaner({ compression: new CompressionTable(), crc32c }, { mapBytes: 1_000, tombstoneFloor, transactions });
   cleaning.note(concat(batches));
   // Each batch is its own run, so a marker depends on batches in earlier runs.
@@ -67,6 +67,19 @@ describe('cleaning with transactions', () => {
         const needed = new Set(left.filter(({ isControl }) => !isControl).map(markerOf));
         const expected = markers.filter((marker) => marker.baseOffset >= markerFloor || needed.has(marker));
         expect(left.filter(({ isControl }) => isControl)).toEqual(expected);
+      }),
+      { numRuns: 100 },
+    );
+  });
+
+  it('removes the markers above the floor too if they are old', async () => {
+    await fc.assert(
+      fc.property(steps, fc.nat(60), (written, offset) => {
+        const log = endedLog(written);
+        const markers = log.batches.map((batch) => readBatchHeader(batch)).filter(({ isControl }) => isControl);
+        const times = markers.map(({ maxTimestamp }) => maxTimestamp);
+        expect(cleaned(log, 0, 0, { offset, timeMs: Math.max(...times) + 1 })).toEqual(cleaned(log, offset));
+        expect(cleaned(log, 0, 0, { offset, timeMs: Math.min(...times) })).toEqual(cleaned(log, 0));
       }),
       { numRuns: 100 },
     );

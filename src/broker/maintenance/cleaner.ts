@@ -24,6 +24,8 @@ import { CompactionLag, type LaggingLog } from './compaction-lag.ts';
 
 /** How long a log is skipped after cleaning fails. It may be damaged, be in use for a follower, or have too many keys. */
 export const RETRY_MS = 60_000;
+/** A table's topic keeps its tombstones for ever. Without this limit it would also keep a marker for every transaction. */
+const MAX_MARKER_AGE_MS = 7 * 86_400_000;
 
 /** The part of a partition's log that compaction uses. */
 export type CleanedLog = LaggingLog & Pick<PartitionLog, 'cleanable' | 'clean' | 'tombstoneFloor'>;
@@ -100,11 +102,13 @@ function forgetCleaned(partition: Partition): void {
 }
 
 /** Returns the transaction data that a cleaning up to `endOffset` needs. */
-function transactionsOf(partition: Partition, endOffset: number): CleanedTransactions {
+function transactionsOf(partition: Partition, endOffset: number, nowMs: number | undefined): CleanedTransactions {
   const { tombstoneFloor, cleanedTo } = partition.replica.log;
   // Remove only the markers of transactions that the partition no longer reports as aborted. A reader that is told of an aborted
   // transaction skips its producer's records until it sees the marker, so that marker must stay.
-  return { aborted: packAborted(partition.abortedBetween(0, endOffset)), markerFloor: Math.min(tombstoneFloor, cleanedTo) };
+  const markerFloor = Math.min(tombstoneFloor, cleanedTo);
+  const oldMarkers = nowMs === undefined ? undefined : { offset: cleanedTo, timeMs: nowMs - MAX_MARKER_AGE_MS };
+  return { aborted: packAborted(partition.abortedBetween(0, endOffset)), markerFloor, oldMarkers };
 }
 
 export interface CleanerOptions {
@@ -262,7 +266,7 @@ export class Cleaner {
     const mapBytes = keyMapBytes(dirt, config);
     let cleaning: Cleaning | undefined;
     try {
-      const transactions = transactionsOf(partition, endOffset);
+      const transactions = transactionsOf(partition, endOffset, this.#options.clock.nowMs());
       cleaning = compute.beginCleaning({ mapBytes, tombstoneFloor, lastOffset: log.nextOffset - 1, transactions });
       await this.#pass({ partition, dirt, cleaning }, log);
       if (log.cleanedTo <= cleanedTo) this.#notBefore.set(log, this.#options.environment.monotonicMs() + RETRY_MS);

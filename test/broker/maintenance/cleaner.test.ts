@@ -160,7 +160,7 @@ describe('the cleaner', () => {
   let wipes: number;
   /** The number of cleanings that hold memory. */
   let held: number;
-  let markerFloors: (number | undefined)[];
+  let markerLimits: CleaningOptions['transactions'][];
 
   function start(config: { dedupeBufferBytes?: number; maxDedupeBufferBytes?: number; ioBytesPerSecond?: number } = {}): void {
     const partitions = logs.map((log, partition) => ({
@@ -178,7 +178,7 @@ describe('the cleaner', () => {
     const compute = inlineCompute(codecs);
     const counted = (options: CleaningOptions): Cleaning => {
       const cleaning = compute.beginCleaning(options);
-      markerFloors.push(options.transactions?.markerFloor);
+      markerLimits.push(options.transactions);
       held++;
       const end = () => {
         held--;
@@ -213,7 +213,7 @@ describe('the cleaner', () => {
     written = 0;
     wipes = 0;
     held = 0;
-    markerFloors = [];
+    markerLimits = [];
     compaction = { ...bounds(), compacts: true, maxCompactionLagMs: Number.MAX_SAFE_INTEGER };
   });
 
@@ -229,7 +229,8 @@ describe('the cleaner', () => {
     logs = [log];
     start();
     await pass();
-    expect(markerFloors).toEqual([0]);
+    const aWeekAgoMs = environment.wallMs() - 7 * 86_400_000;
+    expect(markerLimits).toMatchObject([{ markerFloor: 0, oldMarkers: { offset: 0, timeMs: aWeekAgoMs } }]);
   });
 
   it('keeps the newest record of each key at its offset, and rolls old segments', async () => {
