@@ -33,16 +33,9 @@ export interface Incident {
   readonly place?: Position | undefined;
 }
 
-/**
- * A specific reason for a loss, taken from an error's `lossReason`. `null-group` means that rows were grouped by a NULL value, for which
- * the table's topic has no key.
- */
-export type LossReason = 'null-group';
-
 /** The number of records that were lost in one way, with the details of the most recent incident. */
 export interface Loss extends Incident {
   readonly count: number;
-  readonly reason?: LossReason | undefined;
 }
 
 /** A task's counts of the records that it did not process, by reason. */
@@ -160,14 +153,10 @@ function parseRebuildAdvice(json: unknown): RebuildAdvice | undefined {
   return isText(cause) && isText(steps) ? { cause, steps, script: isText(script) ? script : undefined } : undefined;
 }
 
-export function parseLossReason(value: unknown): LossReason | undefined {
-  return value === 'null-group' ? value : undefined;
-}
-
 function parseLoss(json: unknown): Loss | undefined {
   const incident = parseIncident(json);
-  const { count, reason } = Object(json);
-  return incident !== undefined && isCount(count) ? { ...incident, count, reason: parseLossReason(reason) } : undefined;
+  const { count } = Object(json);
+  return incident !== undefined && isCount(count) ? { ...incident, count } : undefined;
 }
 
 function parseIncident(json: unknown): Incident | undefined {

@@ -31,8 +31,8 @@ export function withDeadLetterTopics(advice: Advice, topics: readonly string[]):
 export function lossFindings(entries: readonly IncidentEntry[], advice: Advice, series: string): ComponentFinding[] {
   const sums = sumOfLosses(entries.map(({ losses }) => losses));
   return LOSS_KINDS.flatMap((kind): ComponentFinding[] => {
-    if (sums[kind] === undefined) return [];
-    const { reason: _, ...loss } = sums[kind];
+    const loss = sums[kind];
+    if (loss === undefined) return [];
     return [{ ...advice[kind], ...loss, severity: 'degraded', summary: SUMMARIES[kind](loss.count), series }];
   });
 }

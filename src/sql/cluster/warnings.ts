@@ -7,7 +7,6 @@ import { byApplication, type IncidentEntry, sumOfLosses } from '../../contracts/
 import type { QueryWarning } from '../../contracts/sql-http.ts';
 import type { PersistentQuery } from '../catalog/catalog.ts';
 import { isResult, type Source } from '../catalog/source.ts';
-import { NULL_GROUP_ADVICE } from '../topology/sink-keys.ts';
 import type { CatalogLog } from './catalog-log.ts';
 import type { FailureLog } from './failure-log.ts';
 import type { LazyLog } from './lazy-log.ts';
@@ -104,11 +103,6 @@ export class SourceWarnings {
       const losses = sumOfLosses(entries.get(query.application)?.map((entry) => entry.losses) ?? []);
       const count = Object.values(losses).reduce((sum, loss) => sum + (loss?.count ?? 0), 0);
       if (count === 0) continue;
-      if (losses.skipped?.count === count && losses.skipped.reason === 'null-group') {
-        const lack = `${isOwn(query) ? 'The topic' : 'A topic upstream'} of ${name} lacks the group whose key is null.`;
-        const message = `${lack} Its changes count among the query's failed rows, which the processing log lists. ${NULL_GROUP_ADVICE}`;
-        return [...warnings, { kind: 'incomplete', message }];
-      }
       const values = losses.skipped === undefined ? '' : ' That includes records of which only a value failed, and is null.';
       const what = `${subjectOf(query)} has skipped or lost ${isOwn(query) ? many(count, 'record') : 'records'}`;
       const advice = isOwn(query) && query.plan.view !== undefined ? VIEW_LOSS_ADVICE : '';

@@ -21,7 +21,7 @@ export function rebuildAdviceOf(query: PersistentQuery): RebuildAdvice | undefin
   if (flaws.length === 0) return undefined;
   const end = endingOf(query);
   const edit = neededEditOf(query);
-  const steps = [`Run ${end} and then its statement again, which EXPLAIN ${nameText(query.id)} shows beforehand.`, edit, noteOn(query)];
+  const steps = [`Copy its statement from EXPLAIN ${nameText(query.id)}.`, edit, `Run ${end} and then that statement.`, noteOn(query)];
   const script = [end, ...settingStatementsOf(query.plan.settings), inOneLine(query.statement)].join(' ');
   // Health shows one line of limited length, and a part of a script must not be run.
   const fits = script.length <= MAX_INCIDENT_CHARS && !/\p{Cc}/u.test(script);

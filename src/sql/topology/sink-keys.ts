@@ -1,5 +1,4 @@
 /** Derives from a plan how the keys of its results relate to the keys by which rows were partitioned. */
-import type { LossReason } from '../../contracts/incidents.ts';
 import type { Windowed } from '../../streams/state/keys.ts';
 import type { OrderedSink } from '../../streams/topology/node.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
@@ -14,7 +13,7 @@ import { type Key, valuesOfKey } from './keys.ts';
  */
 const COMPUTED = 'KAFKA STRING';
 
-export const NULL_GROUP_ADVICE = "Create the table again WITH (KEY_FORMAT='JSON'), or give the key a value with COALESCE.";
+const NULL_GROUP_ADVICE = "Create the table again WITH (KEY_FORMAT='JSON'), or give the key a value with COALESCE.";
 
 /**
  * Says how the sink's keys relate to the keys by which the input was partitioned among tasks: `kept` if they have the same bytes, `new` if
@@ -70,6 +69,6 @@ export function nullGroupCheckOf(root: Step, sink: Source): ((key: Key) => void)
     const error = new RowError(
       `The topic ${sink.topic} lacks the group whose ${column.name} is null, because no key stands for it. ${NULL_GROUP_ADVICE}`,
     );
-    throw Object.assign(error, { isOfKey: true, lossReason: 'null-group' satisfies LossReason });
+    throw Object.assign(error, { isOfKey: true });
   };
 }

@@ -1,7 +1,7 @@
 /** Describes the records that a task has not processed, and the error that has stopped it. */
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import type { Position } from '../../contracts/flows.ts';
-import { type Incident, type Losses, type LossKind, MAX_INCIDENT_CHARS, parseLossReason } from '../../contracts/incidents.ts';
+import { type Incident, type Losses, type LossKind, MAX_INCIDENT_CHARS } from '../../contracts/incidents.ts';
 import { type FailurePlace, QueryFailedError, StepFailedError } from './policy.ts';
 
 /** How many records a task has not processed for one kind of reason, with the position and the error of the latest. */
@@ -31,8 +31,7 @@ export class PendingLosses {
     if (this.isEmpty) return undefined;
     const losses = Array.from(this.#noted, ([kind, { count, place, error }]) => {
       const detail = error === undefined ? undefined : shortMessageOf(error);
-      const reason = error instanceof Error && 'lossReason' in error ? parseLossReason(error.lossReason) : undefined;
-      return [kind, { count, reason, atMs: Math.floor(nowMs), cause: CAUSES[kind](place), detail, place: positionOf(place) }];
+      return [kind, { count, atMs: Math.floor(nowMs), cause: CAUSES[kind](place), detail, place: positionOf(place) }];
     });
     this.#noted.clear();
     return Object.fromEntries(losses);
