@@ -162,7 +162,7 @@ function coverageOf({ config }: Session, { origin }: Position, before: Publicati
   return { newestEntry, lists: origin?.lists ?? [], late: origin?.late ?? [] };
 }
 
-/** Takes a snapshot of the tables from the OID `from` on, and returns its position. `earlier` is the position that the topics already reflect, if any. */
+/** Takes a snapshot of the tables from the OID `from` on, and returns its position. The topics already reflect `earlier`, if given. */
 async function* snapshot(session: StreamSession, slot: Slot | undefined, earlier: Position | undefined, from: number) {
   const { context, config, isViaRoot, origin } = session;
   await context.sleep(config['snapshot.delay.ms']);

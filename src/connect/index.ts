@@ -22,7 +22,6 @@ export {
 } from '../contracts/connect-stale.ts';
 export { VIEW_HEADER } from '../contracts/sql-state.ts';
 export { mskToken } from '../platform/msk-token.ts';
-export { isLoopback } from '../security/address.ts';
 export { Decimal } from '../values/decimal.ts';
 export { type NativeText, nativeParameters } from '../values/native-text.ts';
 export * from './api/aws.ts';

@@ -56,8 +56,8 @@ export function storedTopicNames(context: SourceTableContext<RecordConfig>): Top
 /**
  * Plans the query for a table's rows. Its `selections` are those of the columns, followed by what the checks need besides.
  *
- * `restore` undoes what a record has altered in a row of that query, such as a NULL that became 0 or a decimal that became a double. It puts
- * the database's own form in the place of such a value, and changes the record itself.
+ * `restore` undoes what a record has altered in a row of that query, such as a NULL that became 0 or a decimal that became a double. It
+ * puts the database's own form in the place of such a value, and changes the record itself.
  */
 export function planChecks(config: RecordConfig, { keySchema, valueSchema }: RecordTopic, columns: readonly CheckedColumn[]) {
   const selections = columns.map(({ selection }) => selection);

@@ -1,4 +1,4 @@
-/** Checks a record against the document's own bytes, for `flotilla connect verify`. It uses MongoDB's library, and none of our JSON code. */
+/** Checks a record against the document's own bytes, for `flotilla connect verify`. It uses only MongoDB's library. */
 import type { SourceRecord, Struct } from 'flotilla/connect';
 import type { MongoDriver } from '../connection.ts';
 

@@ -1,6 +1,6 @@
 /**
- * Finds the tables that the revision 0 of the connector may have written wrongly. Where it can, it looks for a row that proves this, because
- * a scan costs far less than a resync, and a table without a key cannot be resynced at all.
+ * Finds the tables that the revision 0 of the connector may have written wrongly. Where it can, it looks for a row that proves this,
+ * because a scan costs far less than a resync, and a table without a key cannot be resynced at all.
  */
 import { ConnectorError } from 'flotilla/connect';
 import { dotted } from '../../common/debezium/filters.ts';

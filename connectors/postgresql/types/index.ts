@@ -128,7 +128,7 @@ function binaryCodec(config: Config, bytesOf: (text: string) => Buffer): Codec {
   return { schema, zero: '', read: (text) => encode(bytesOf(text)) };
 }
 
-/** The codec for bit strings of a fixed length, which become the bytes of a little-endian number without leading zeros. bit(1) becomes a boolean. */
+/** The codec for bit(n), which becomes the bytes of a little-endian number without leading zeros. bit(1) becomes a boolean. */
 function bitsCodec(length: number): Codec {
   if (length === 1) return { schema: { type: 'boolean' }, zero: '0', read: (text) => text === '1' };
   const read = (text: string) => {
