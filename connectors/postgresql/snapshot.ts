@@ -1,5 +1,5 @@
 /** The initial snapshot: reads the rows that already exist in the captured tables. */
-import { OutageError, type SourceBatch, type SourceRecord } from 'flotilla/connect';
+import { ConnectorError, OutageError, type SourceBatch, type SourceRecord } from 'flotilla/connect';
 import type { Int64 } from '../common/debezium/codec.ts';
 import { dotted } from '../common/debezium/filters.ts';
 import { overrideOf } from '../common/debezium/keys.ts';
@@ -60,13 +60,26 @@ export async function* readSnapshot(session: Session, snapshot: Snapshot): Async
     await lock(reader, listed);
     const table = new Table(await describeTable(reader, listed), session);
     const rows = reader.rows(`read ${dotted(listed)}`, selectOf(session, listed, table)).batches(config['max.batch.size']);
-    for await (const records of pages.of(table, rows)) {
+    const isOverridden = overrideOf(config, dotted(listed)) !== undefined;
+    for await (const records of pages.of(table, isOverridden ? withoutMisfits(table, rows) : rows)) {
       if (records.length > 0) yield batchOf(records, listed.oid);
       events.readClock();
     }
   }
   yield batchOf(pages.end());
   log.info('postgresql.snapshot-completed', { tables: tables.length });
+}
+
+/** Passes on the rows of a user's statement. It fails at a NULL in a required column, which would become that column's zero. */
+async function* withoutMisfits(table: Table, batches: AsyncIterable<readonly TextRow[]>): AsyncGenerator<readonly TextRow[]> {
+  for await (const rows of batches) {
+    if (!rows.every((row) => table.fits(row)))
+      throw new ConnectorError(
+        `The statement for ${dotted(table.description)} in snapshot.select.statement.overrides gives NULL for a NOT NULL column, or a ` +
+          'label that an enum lacks. Select a value, or name the column in column.exclude.list.',
+      );
+    yield rows;
+  }
 }
 
 /**

@@ -101,6 +101,13 @@ test('NULL stays NULL under a constraint that is NOT VALID, in a NOT NULL domain
   expect(await changes('t', 2)).toMatchObject([{ after: nulls }, { before: nulls, after: { stock: 5 } }]);
 });
 
+test("NULL for a required column, from a snapshot statement of the user's, fails the task", async () => {
+  const { create, failure } = await setUp(server, 'CREATE TABLE t (id int PRIMARY KEY, n int NOT NULL); INSERT INTO t VALUES (1, 1)');
+  const key = 'snapshot.select.statement.overrides';
+  await create({ [key]: 'public.t', [`${key}.public.t`]: 'SELECT id, NULL::int AS n FROM t' });
+  expect(await failure()).toContain('gives NULL for a NOT NULL column');
+});
+
 test.each([
   ['a unique column with NULL is no key', 'a int UNIQUE, b int', 'FULL', null],
   ['a unique column without NULL is preferred', 'a int UNIQUE, b int NOT NULL UNIQUE', 'FULL', '{"b":2}'],
