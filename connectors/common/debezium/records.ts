@@ -55,6 +55,7 @@ export class Records {
   readonly #config: Config;
   readonly #skipped: ReadonlySet<string>;
   #now = timeOf(0);
+  #lastTimestamp = 0;
 
   /** @param connectorName Debezium's name for the database, such as `postgresql`. */
   constructor(context: RecordContext, connectorName: string) {
@@ -79,6 +80,17 @@ export class Records {
   readClock(): RecordTime {
     this.#now = timeOf(Math.floor(this.#context.clock.wallMs() * 1_000));
     return this.#now;
+  }
+
+  /**
+   * Returns the timestamp for the next record of a table: the time of its commit, so that what was written after the commit is later than
+   * the row. It is never ahead of this clock, and never behind the last record's, because readers take a topic to be in the order of time.
+   */
+  timestampOf(op: string, source: Struct): number {
+    const nowMs = this.#now.ms;
+    const committedMs = op === 'r' ? nowMs : (source['ts_ms'] as number);
+    this.#lastTimestamp = Math.min(nowMs, Math.max(this.#lastTimestamp, committedMs));
+    return this.#lastTimestamp;
   }
 
   /** Whether `skipped.operations` has an operation, such as `u`. */
@@ -147,6 +159,7 @@ export class Records {
       valueSchema: table.valueSchema,
       value,
       headers,
+      timestamp: this.timestampOf(op, source),
     };
   }
 }

@@ -197,7 +197,7 @@ export class DocumentRecords {
       transaction: null,
     };
     const headers = event.has(HAS_TWIN) ? [...this.#common.headers, TWIN] : this.#common.headers;
-    return { topic, keySchema, key: this.#keyOf(event), valueSchema, value, headers };
+    return { topic, keySchema, key: this.#keyOf(event), valueSchema, value, headers, timestamp: this.#common.timestampOf(op, source) };
   }
 
   #description(description: DocumentFields, rules: FieldRules): Struct {
