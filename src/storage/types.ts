@@ -211,7 +211,7 @@ export interface PartitionLog {
    */
   readonly cleanedTo: number;
   /** Changes the settings that decide when to start the next segment. */
-  configure(settings: Pick<LogSettings, 'segmentBytes' | 'segmentMs' | 'segmentRecords'>): void;
+  configure(settings: Omit<LogSettings, 'stateAlone'>): void;
   /** Schedules a roll if the last segment is older than segmentMs. The next append would also roll it, but an idle log has no appends. */
   rollIfOld(): void;
   /** Schedules a roll, after which all entries are {@link cleanable}. Does nothing while the state for its snapshot is not available. */
@@ -371,6 +371,8 @@ export interface LogSettings {
   readonly segmentMs?: number;
   /** The maximum number of offsets in a segment. Default: no limit. */
   readonly segmentRecords?: number;
+  /** True to free the records before the log's start at once, however few they are (log/splitter.ts). Default: false. */
+  readonly erasesAtOnce?: boolean;
   /**
    * True if a snapshot's state alone replaces all entries before it, as a state machine's checkpoint does. A follower that gets the
    * snapshot then needs no earlier segments.

@@ -66,12 +66,15 @@ test('without a lag, a restart does not postpone the compaction of a week-old re
   expect(await read(world, topic)).toEqual(['1 bob his address', '2 ada null']);
 });
 
-test('records that delete-records has removed leave the files, however few they are', async () => {
+test.each([
+  ['however few they are', {}, 75],
+  ['and soon if the topic has a lag', { 'max.compaction.lag.ms': '5000' }, 2],
+])('records that delete-records has removed leave the files, %s', async (_, configs, minutes) => {
   await using world = await SimWorld.start({ brokers: 1 });
-  const topic = await world.createTopic('people');
+  const topic = await world.createTopic('people', configs);
   await erase(world, topic);
   await world.settle(world.client.admin.deleteRecords([{ topic: topic.name, partition: 0, before: 1 }]));
-  await world.cluster.time.run(75 * MINUTE_MS);
+  await world.cluster.time.run(minutes * MINUTE_MS);
   expect(filesWith(world, SECRET)).toEqual([]);
   expect(await read(world, topic)).toEqual(['1 bob his address', '2 ada null']);
 });

@@ -69,5 +69,6 @@ test("an erased key leaves the application's topics and stores, if the deadline 
   await send('people', 'bob', null);
   await cluster.clock.advance('90s');
   expect(await holders()).toEqual([]);
+  expect((await client.admin.describeTopic('app-people-repartition')).configs).toHaveProperty([MAX_LAG]);
   expect((await client.admin.describeTopic('out')).configs).not.toHaveProperty([MAX_LAG]);
 });

@@ -306,7 +306,7 @@ export const brokerKeys = [
     default: String(UNBOUNDED),
     min: 1,
     dynamic: true,
-    doc: 'Maximum time that a replaced or deleted record stays in a compacted log. After this time the log is due for compaction, regardless of its dirty ratio. Without a limit, it is due after seven days.',
+    doc: 'Maximum time that a replaced or deleted record stays in a compacted log. After this time the log is due for compaction, regardless of its dirty ratio. Without a limit, it is due after seven days. In any log, it also bounds how long the records before the start stay in the files.',
   },
   {
     key: 'log.cleaner.delete.retention.ms',

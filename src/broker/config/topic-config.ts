@@ -112,10 +112,19 @@ export function withoutUnknown(
  * Returns the settings for a partition's log. The last segment is never cleaned, so a compacted log rolls it when a record in it is due for
  * compaction.
  */
-export function logSettingsOf(config: TopicConfig): Required<Pick<LogSettings, 'segmentBytes' | 'segmentMs' | 'segmentRecords'>> {
+export function logSettingsOf(config: TopicConfig): Required<Omit<LogSettings, 'stateAlone'>> {
   const { segmentBytes, segmentMs, compacts, maxCompactionLagMs, compactedSegmentRecords } = config;
-  if (!compacts) return { segmentBytes, segmentMs, segmentRecords: Number.POSITIVE_INFINITY };
-  return { segmentBytes, segmentMs: Math.min(segmentMs, maxCompactionLagMs), segmentRecords: compactedSegmentRecords };
+  const erasesAtOnce = needsFastErasure(config);
+  if (!compacts) return { segmentBytes, segmentMs, segmentRecords: Number.POSITIVE_INFINITY, erasesAtOnce };
+  return { segmentBytes, segmentMs: Math.min(segmentMs, maxCompactionLagMs), segmentRecords: compactedSegmentRecords, erasesAtOnce };
+}
+
+/** How long the records before a log's start usually stay in the files at most (storage/log/splitter.ts and storage/wal/wiper.ts). */
+const USUAL_ERASURE_MS = 3 * 3_600_000;
+
+/** Whether the records before the log's start must leave the files sooner than they usually do, to keep max.compaction.lag.ms. */
+export function needsFastErasure({ maxCompactionLagMs }: Pick<TopicConfig, 'maxCompactionLagMs'>): boolean {
+  return maxCompactionLagMs < USUAL_ERASURE_MS;
 }
 
 /** Returns the configuration, or throws INVALID_CONFIG if its minimum compaction lag exceeds its maximum. */

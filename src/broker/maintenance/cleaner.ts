@@ -14,6 +14,7 @@ import { CLEAN_BYTES, type CleanableSegment, type PartitionLog } from '../../sto
 import { WIPE_INTERVAL_MS } from '../../storage/wal/wiper.ts';
 import type { CleanerConfig } from '../config/config.ts';
 import type { TopicConfig } from '../config/topic-config.ts';
+import { needsFastErasure } from '../config/topic-config.ts';
 import { firstAppendedSince } from '../partition/append-times.ts';
 import type { Partition } from '../partition/partition.ts';
 import { PeriodicTask } from '../time/periodic-task.ts';
@@ -158,6 +159,8 @@ export class Cleaner {
   readonly #waitingForJobs = new WeakSet<Partition>();
   /** For each log, how far it was compacted when the write-ahead log was last asked to remove its records. */
   readonly #wipedTo = new WeakMap<CleanedLog, number>();
+  /** Each log's start when a wipe was last requested for its deleted records, and the monotonic time before which no other is. */
+  readonly #wipedStart = new WeakMap<CleanedLog, { readonly start: number; readonly nextAtMs: number }>();
   readonly #lag: CompactionLag;
   readonly #throttle: CleanerThrottle;
   #cleanedBytes = 0;
@@ -197,6 +200,7 @@ export class Cleaner {
 
   async #clean(): Promise<void> {
     const due: { readonly partition: Partition; readonly dirt: DirtyRange }[] = [];
+    for (const partition of this.#options.partitions.all()) this.#wipeIfTrimmed(partition);
     for (const partition of this.#compacted()) {
       partition.replica.log.rollIfOld();
       this.#warnOfJobs(partition);
@@ -252,6 +256,16 @@ export class Cleaner {
     // An entry that is not in a segment yet survives one wipe.
     if (compaction.maxCompactionLagMs >= 2 * WIPE_INTERVAL_MS || log.cleanedTo === (this.#wipedTo.get(log) ?? 0)) return;
     this.#wipedTo.set(log, log.cleanedTo);
+    this.#options.wipeWal();
+  }
+
+  /** Has the write-ahead log wiped after a log's start has moved, if the topic's lag requires that. Twice within the lag is enough. */
+  #wipeIfTrimmed({ compaction, replica: { log } }: Partition): void {
+    if (!needsFastErasure(compaction)) return;
+    const nowMs = this.#options.environment.monotonicMs();
+    const { start = 0, nextAtMs = nowMs } = this.#wipedStart.get(log) ?? {};
+    if (log.logStartOffset === start || nowMs < nextAtMs) return;
+    this.#wipedStart.set(log, { start: log.logStartOffset, nextAtMs: nowMs + compaction.maxCompactionLagMs / 2 });
     this.#options.wipeWal();
   }
 

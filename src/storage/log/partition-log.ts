@@ -230,7 +230,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
     return this.#writer.unsyncedBytes;
   }
 
-  configure(settings: Pick<LogSettings, 'segmentBytes' | 'segmentMs' | 'segmentRecords'>): void {
+  configure(settings: Omit<LogSettings, 'stateAlone'>): void {
     this.#settings = { ...this.#settings, ...settings };
   }
 
@@ -364,7 +364,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
       writer: this.#writer,
       segmentBytes: () => this.#settings.segmentBytes,
     });
-    if (!(await this.#splitter.isWorthwhile(first, start)) || this.#closed) return false;
+    if (!(await this.#splitter.isWorthwhile(first, start, this.#settings.erasesAtOnce)) || this.#closed) return false;
     if (first === this.#segments.last || first.lastIndex > (this.#snapshots.newest?.lastIndex ?? 0)) {
       if (this.#ownState() === undefined) return false;
       this.#roll();

@@ -69,14 +69,14 @@ export class LogSplitter {
 
   /**
    * Whether the records of the first segment below `start` should be freed. With room on the disk, a split copies more than it frees
-   * only after {@link MAX_DELETED_MS}.
+   * only after {@link MAX_DELETED_MS}, or if `erasesAtOnce` is set.
    */
-  async isWorthwhile(first: Segment, start: number): Promise<boolean> {
+  async isWorthwhile(first: Segment, start: number, erasesAtOnce = false): Promise<boolean> {
     const { context, segmentBytes } = this.#options;
     const { isUrgent } = context.splitting;
     const minBytes = Math.min(isUrgent ? MIN_URGENTLY_FREED_BYTES : MIN_FREED_BYTES, segmentBytes() * SHARE_OF_SEGMENT);
     if (start !== this.#start.offset) this.#start = { offset: start, sinceMs: context.monotonicMs() };
-    const isOverdue = context.monotonicMs() - this.#start.sinceMs >= MAX_DELETED_MS;
+    const isOverdue = erasesAtOnce || context.monotonicMs() - this.#start.sinceMs >= MAX_DELETED_MS;
     const question = `${first.name} ${first.rowCount} ${start} ${isUrgent} ${minBytes} ${isOverdue}`;
     if (question === this.#declined || this.#isPinned(first)) return false;
     const answer = await this.#tracked(first, async () => {

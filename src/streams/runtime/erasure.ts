@@ -1,6 +1,6 @@
 /**
  * Makes the erasure of a key reach the application's own copies of it. A tombstone deletes a row from the state, but the old value stays in
- * the changelog and in the local files until these are compacted. So they get the `max.compaction.lag.ms` of the topics that are read.
+ * the files of changelogs, repartition topics and local stores. So they get the `max.compaction.lag.ms` of the topics that are read.
  */
 import { abortable } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
@@ -22,27 +22,23 @@ export class Erasure {
   /** When a topic was last seen to have that deadline, by the monotonic clock. */
   #seenAtMs = 0;
 
-  /** Keeps the deadline current, and passes it on to the changelogs, until the signal fires. */
+  /** Keeps the deadline current, and passes it on to the application's topics, until the signal fires. */
   async follow(context: Context, signal: AbortSignal): Promise<void> {
-    const { environment, log, application } = context;
-    const warn = (error: unknown) => {
-      const isPassing = signal.aborted || (error instanceof FlotillaError && error.retriable);
-      const advice =
-        'An erased key may stay in the changelogs for a week. Grant describe-configs on the inputs, and alter-configs on those.';
-      if (!isPassing) log.warn('streams.erasure-delayed', { application, error, advice });
-      return isPassing ? CHECK_INTERVAL_MS : RETRY_MS;
-    };
+    const { environment } = context;
+    const report = (error: unknown) => reportFailure(context, error, signal);
     await pause(environment, CHECK_INTERVAL_MS, signal);
-    await requireVisibleSettings(context, signal).catch(warn);
+    await requireVisibleSettings(context, signal).catch(report);
     while (!signal.aborted) {
-      const waitMs = await this.#check(context, signal).then(() => CHECK_INTERVAL_MS, warn);
-      await pause(environment, waitMs, signal);
+      const isRefused = await this.#check(context, signal).catch(report);
+      await pause(environment, isRefused ? RETRY_MS : CHECK_INTERVAL_MS, signal);
     }
   }
 
   /** Rewrites the local files whenever the deadline requires it, until the signal fires. */
   async purge({ environment, state }: Context, signal: AbortSignal): Promise<void> {
-    for (await pause(environment, CHECK_INTERVAL_MS, signal); !signal.aborted; await pause(environment, CHECK_INTERVAL_MS, signal)) {
+    for (;;) {
+      await pause(environment, CHECK_INTERVAL_MS, signal);
+      if (signal.aborted) return;
       await abortable(state.purge(this.deadlineMs), signal).catch((error: unknown) => {
         if (!signal.aborted) throw error;
       });
@@ -65,10 +61,18 @@ export class Erasure {
       const lagMs = maxLagOf(topic);
       // A lower value than the deadline that was passed on is an operator's own, and stays.
       const follows = lagMs > this.deadlineMs || (lagMs === earlierMs && lagMs !== this.deadlineMs);
-      if (follows && copies.includes(topic.name) && isCompacted(topic))
-        await client.admin.alterTopicConfigs(topic.name, change, { signal });
+      const isErasable = copies.includes(topic.name) && (topic.name !== context.resultTopic || isCompacted(topic));
+      if (follows && isErasable) await client.admin.alterTopicConfigs(topic.name, change, { signal });
     }
   }
+}
+
+/** Logs an error that will not pass by itself, and returns whether it is one. */
+function reportFailure({ log, application }: Context, error: unknown, signal: AbortSignal): boolean {
+  if (signal.aborted || (error instanceof FlotillaError && error.retriable)) return false;
+  const advice = "An erased key may stay for a week. Grant describe-configs on the inputs, and alter-configs on the application's topics.";
+  log.warn('streams.erasure-delayed', { application, error, advice });
+  return true;
 }
 
 /** Returns the user's topics that the application reads. */
@@ -80,10 +84,10 @@ function inputsOf({ plan: { topology }, resultTopic }: Context): string[] {
 /** Returns the topics in which the application keeps what it has computed. */
 function copiesOf({ plan, resultTopic }: Context): string[] {
   const changelogs = plan.subtopologies.flatMap(({ stores }) => stores.map(({ changelog }) => changelog));
-  return resultTopic === undefined ? changelogs : [...changelogs, resultTopic];
+  return [...changelogs, ...plan.repartitions, ...(resultTopic === undefined ? [] : [resultTopic])];
 }
 
-/** Throws if the application has state, and may not see the settings of an input. A listing would just leave them out. */
+/** Throws if the application has such topics, and may not see the settings of an input. A listing would just leave them out. */
 async function requireVisibleSettings(context: Context, signal: AbortSignal): Promise<void> {
   if (copiesOf(context).length === 0) return;
   for (const topic of inputsOf(context)) await context.client.admin.describeConfigs({ topic }, { signal });

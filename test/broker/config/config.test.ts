@@ -144,7 +144,7 @@ describe('compaction settings', () => {
   it('make segments roll within max.compaction.lag.ms, and before they have too many keys for the cleaner', () => {
     const config = topic({ 'cleanup.policy': 'compact', 'max.compaction.lag.ms': '1h', 'min.cleanable.dirty.ratio': '0.25' });
     expect(config.minCleanableRatio).toBe(0.25);
-    expect(logSettingsOf(config)).toEqual({ segmentBytes: 2 ** 30, segmentMs: 3_600_000, segmentRecords: 629_145 });
+    expect(logSettingsOf(config)).toEqual({ segmentBytes: 2 ** 30, segmentMs: 3_600_000, segmentRecords: 629_145, erasesAtOnce: true });
     expect(logSettingsOf(topic({ 'max.compaction.lag.ms': '1h' }))).toMatchObject({ segmentMs: 7 * 86_400_000, segmentRecords: Infinity });
     expect(loadConfig({ set: [...minimal, 'log.cleanup.policy=compact'] }).topicDefaults).toMatchObject({ deletes: false, compacts: true });
   });
