@@ -179,3 +179,16 @@ test('a record with a null value does not age its side of a join', () => {
   driver.send(others, at(10_500, 2));
   expect(driver.read(out)).toMatchObject([{ value: 3 }]);
 });
+
+test.each(['table', 'globalTable'] as const)('a record without a key is a bad record of a %s', (kind) => {
+  const build = (from: Sources) => {
+    const options = kind === 'table' ? {} : { on: () => 'a' };
+    from.stream(numbers).join('joined', from[kind](others), Number, options).to(out);
+  };
+  const sendWith = (onError?: 'skip') => () =>
+    defineStreams('app', build, { onError })
+      .test()
+      .send(others, at(1, 1, null));
+  expect(sendWith()).toThrow(/without a key/);
+  expect(sendWith('skip')).not.toThrow();
+});

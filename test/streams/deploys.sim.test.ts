@@ -169,19 +169,43 @@ describe('a deploy', () => {
 });
 
 test.each([
-  ['are found if the table had them at the first start', false, 1],
-  ['are missed with a warning in a later backlog', true, 0],
-])('rows behind a row with a later time %s', async (_, hasRun, joined) => {
-  const { instances, client } = await begin(
-    defineStreams('app', (from) => from.stream(events).join('j', from.table(rows), Number).to(out)),
-  );
+  ['are found at the first start', false, {}, {}, ['2', '5']],
+  ['are found in a later backlog', true, {}, {}, ['2']],
+  ['are found in a later backlog of a repartitioned table', true, { repartition: true }, {}, ['2']],
+  ['are missed with a warning by a join that keeps no history', true, {}, { history: 'none' }, []],
+])('rows behind a row with a later time %s', async (_, hasRun, ofTable, ofJoin, joined) => {
+  const build = (from) =>
+    from
+      .stream(events)
+      .join('j', from.table(rows, ofTable), (_, row) => row, ofJoin)
+      .to(out);
+  const { instances, client } = await begin(defineStreams('app', build));
   if (hasRun) await instances.start(1).then(() => instances.stop(1));
   const producer = client.producer();
   await producer.send(rows, { key: 'a', value: 1, timestamp: 60_000 });
   await producer.send(rows, { key: 'a', value: 2, timestamp: 1_000 });
+  await producer.send(rows, { key: 'b', value: 5, timestamp: 70_000 });
   await producer.send(events, { key: 'a', value: 3, timestamp: 2_000 });
+  await producer.send(events, { key: 'b', value: 4, timestamp: 3_000 });
   await instances.start(1);
   await cluster.clock.advance('10s');
-  expect(await cluster.records('out')).toHaveLength(joined);
-  expect(instances.logged('streams.row-out-of-order')).toHaveLength(1 - joined);
+  expect((await cluster.records('out')).map(({ value }) => value).sort()).toEqual(joined);
+  expect(instances.logged('streams.row-out-of-order')).toHaveLength(joined.length === 0 ? 1 : 0);
+});
+
+test('a lookup is not starved by a repartitioned table that is written all the time', async () => {
+  const build = (from) =>
+    from
+      .stream(events)
+      .join('j', from.table(rows, { repartition: true }), Number)
+      .to(out);
+  const { instances, client } = await begin(defineStreams('app', build));
+  await instances.start(1);
+  const producer = client.producer();
+  for (let value = 0; value < 60; value++) {
+    await producer.send(rows, { key: 'a', value });
+    if (value === 5) await producer.send(events, { key: 'a', value });
+    await cluster.clock.advance(100);
+  }
+  expect(await cluster.records('out')).toHaveLength(1);
 });

@@ -54,7 +54,7 @@ const MAX_WAIT_MS = 500;
 const FEED_BYTES = 256 << 10;
 const PARTITION_BYTES = 16 << 10;
 const GROWTH_MS = 1_000;
-const UNORDERED: InputTiming = { risk: Risk.NONE, domain: 0, isTable: false, isFeedback: false, isHeld: false };
+const UNORDERED: InputTiming = { risk: Risk.NONE, domain: 0, isTable: false, readsAhead: false, isFeedback: false, isHeld: false };
 const TIMESTAMPS = { watermarkOf: ({ timestamp }: SourceRecord) => timestamp };
 /**
  * A large shift into the past. It is applied to the watermarks of a table's existing records, so that they are merged before all new
@@ -147,7 +147,7 @@ export class Feed {
       const { offset, timestamp, key, value, headers } = input.head as SourceRecord;
       const watermark = isOld ? input.watermark + OLD_MS : merge.watermarkOf(lane.input, lane);
       input.shift();
-      if (!take({ topic, partition, offset, timestamp, key, value, headers }, isOld, watermark)) return true;
+      if (!take({ topic, partition, offset, timestamp, key, value, headers, isAhead: merge.isAhead }, isOld, watermark)) return true;
       if (count % RECORDS_PER_CLOCK_CHECK === 0 && environment.monotonicMs() >= this.#turnAtMs + TURN_MS) return true;
     }
   }

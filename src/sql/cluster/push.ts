@@ -33,7 +33,7 @@ import type { SourceWarnings } from './warnings.ts';
 /** The size of the cache for decoded values of the query's state. */
 const CACHE_BYTES = 256 << 10;
 const LOST = 'Records were deleted before the query read them.';
-const LATE = 'Rows came after their windows had closed, or after the versions of their time had left the table.';
+const LATE = 'Rows came after their windows had closed. Give the query a longer GRACE PERIOD.';
 
 interface PushDependencies {
   readonly topics: ClusterTopics;

@@ -5,7 +5,6 @@ import { Graph } from '../../streams/dsl/graph.ts';
 import { DEFAULT_QUIET_AFTER_MS } from '../../streams/merge/merge.ts';
 import type { Queryable } from '../../streams/query/stores.ts';
 import type { Definition } from '../../streams/runtime/definition.ts';
-import { RowError } from '../errors.ts';
 import { FIRST_RULES } from '../functions/declare.ts';
 import { dialectOfPlan, PLAN_VERSION, type Plan, type SourceStep, type Step, stepsOf } from '../plan/steps.ts';
 import { withStoredKeyOrder } from '../plan/versions.ts';
@@ -14,7 +13,7 @@ import type { Row } from '../types.ts';
 import { buildViewTopology } from '../views/run/topology.ts';
 import { buildAggregate } from './aggregates.ts';
 import { type BuildContext, type BuiltStep, ExpressionFailures } from './context.ts';
-import { policiesOf } from './error-policy.ts';
+import { lateErrorsOf, policiesOf } from './error-policy.ts';
 import { buildJoin } from './joins.ts';
 import type { Key } from './keys.ts';
 import type { BuildOptions } from './options.ts';
@@ -34,9 +33,6 @@ export interface QueryTopology {
 export const RESULT = 'result';
 /** The idle time after which a query with a TTL advances its time by the clock, so that rows also expire on a quiet topic. */
 const EXPIRY_IDLE_MS = 1_000;
-const LATE_WITHOUT_GRACE = new RowError(
-  'The row is further out of order than the default grace allows. Give the query a GRACE PERIOD, which drops the rows that are later than it.',
-);
 
 /**
  * Builds the topology of a plan.
@@ -64,7 +60,7 @@ export async function buildTopology(stored: Plan, options: BuildOptions): Promis
   const definition: Definition = {
     topology: building.graph,
     tables: new Map(materialized && [[RESULT, materialized.table as Queryable]]),
-    policies: { ...policiesOf(plan, options), impliedGraces: { steps: new Set(steps.flatMap(impliedGraceOf)), error: LATE_WITHOUT_GRACE } },
+    policies: { ...policiesOf(plan, options), lateErrors: lateErrorsOf(steps) },
     idleAfterMs: plan.ttlMs === undefined || hasWindows ? undefined : EXPIRY_IDLE_MS,
     quietAfterMs: limitIn(plan.settings, QUIET_AFTER) ?? DEFAULT_QUIET_AFTER_MS,
     maxTimeAheadMs: limitIn(plan.settings, MAX_TIME_AHEAD),
@@ -72,12 +68,6 @@ export async function buildTopology(stored: Plan, options: BuildOptions): Promis
     drop: [],
   };
   return { definition, rowOf: materialized?.rowOf };
-}
-
-/** Returns the step's name if it has a window without a stated grace. */
-function impliedGraceOf(step: Step): string[] {
-  if (step.kind === 'aggregate') return step.window?.isGraceImplied ? [step.name] : [];
-  return step.kind === 'join' && step.within?.isGraceImplied ? [step.name] : [];
 }
 
 function buildStep(building: BuildContext, step: Exclude<Step, SourceStep>, built: ReadonlyMap<Step, BuiltStep>): BuiltStep {

@@ -1,10 +1,9 @@
 /** Decides what becomes of a record that cannot be read, or a row on which an expression fails, and words the error that stops a query. */
 import { sentenceOf } from '../../base/errors.ts';
-import { KEYLESS_RECORD } from '../../streams/task/losses.ts';
 import { failureTextOf, type Policies, QueryFailedError, UnskippableError } from '../../streams/task/policy.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { RowError } from '../errors.ts';
-import { dialectOfPlan, type Plan } from '../plan/steps.ts';
+import { dialectOfPlan, type Plan, type Step } from '../plan/steps.ts';
 import { ON_ERROR, type Settings, THROW_ON_BAD_TIME } from '../statements/settings.ts';
 import { nameText } from '../syntax/names.ts';
 import type { DialectName, Row, Value } from '../types.ts';
@@ -12,6 +11,14 @@ import type { BuildOptions } from './options.ts';
 import { TimestampError } from './records.ts';
 
 export const SKIP_ADVICE = `To continue past such records, first run SET '${ON_ERROR}' = 'skip'.`;
+
+const LATE_FOR_WINDOW = new RowError(
+  'The row is further out of order than the default grace allows. Give the query a GRACE PERIOD, which drops the rows that are later than it.',
+);
+const LATE_FOR_JOIN = new RowError(
+  'The row came after its partners were written as unmatched or forgotten. Give the query a GRACE PERIOD, which says how long rows wait for each other.',
+);
+const LATE_FOR_LOOKUP = new RowError("The table's row has changed since this row's time, and that version of it is not kept any more.");
 
 const MAX_VALUE_CHARS = 40;
 const MAX_SHOWN_VALUES = 12;
@@ -32,10 +39,15 @@ export function errorPolicyOf(plan: Plan): Policies['onError'] {
   return skipsFailures(dialectOfPlan(plan), plan.settings) ? 'skip' : 'fail';
 }
 
-/** Fails a table's record without a key. If the query skips failures, it returns undefined, which the stream engine counts as a loss. */
-export function rejectKeyless(policy: Policies['onError']): undefined {
-  if (policy !== 'skip') throw KEYLESS_RECORD;
-  return undefined;
+/** Returns the errors of the steps for which the query does not say how late a row may be. See `Policies.lateErrors`. */
+export function lateErrorsOf(steps: readonly Step[]): Map<string, Error> {
+  const errors = new Map<string, Error>();
+  for (const step of steps) {
+    if (step.kind === 'aggregate' && step.window?.isGraceImplied) errors.set(step.name, LATE_FOR_WINDOW);
+    if (step.kind === 'join' && step.within?.isGraceImplied) errors.set(step.name, LATE_FOR_JOIN);
+    if (step.kind === 'join' && step.keepsVersions) errors.set(step.name, LATE_FOR_LOOKUP);
+  }
+  return errors;
 }
 
 /** Returns the stream engine's policies for a streaming query or a view. */

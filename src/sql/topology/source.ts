@@ -14,7 +14,6 @@ import { openWriter } from '../formats/index.ts';
 import { dialectOfPlan, type SourceStep } from '../plan/steps.ts';
 import type { Row } from '../types.ts';
 import type { BuildContext, BuiltStep } from './context.ts';
-import { errorPolicyOf, rejectKeyless } from './error-policy.ts';
 import { nullKeyIn, topicKeys, withoutEscapes } from './keys.ts';
 import { isLoaded, LOADED_HEADERS } from './loaded-rows.ts';
 import type { BuildOptions } from './options.ts';
@@ -30,7 +29,6 @@ export async function buildSource(
   const { graph, plan, failures } = building;
   const { source, name, isPlaced, loaded } = step;
   const isTable = source.kind === 'TABLE';
-  const policy = errorPolicyOf(plan);
   const decoder = await RowDecoder.open(source, step.needed, registry, signal, {
     hasFirstRules: plan.rules === undefined,
     dialect: dialectOfPlan(plan),
@@ -48,7 +46,7 @@ export async function buildSource(
   const read: NodeSource['read'] = (record, needsId, partition) => {
     try {
       const { key, row, timestamp, misfit } = decoder.decode(record, record.partition ?? partition);
-      if (key === null && isTable) return rejectKeyless(policy);
+      if (key === null && isTable) return undefined;
       const headers = isFirst?.(record, partition) ? LOADED_HEADERS : record.headers;
       const item = sourceItemOf(key, needsId && key !== null ? keys?.idOf(key) : undefined, row, timestamp, headers);
       if (misfit !== undefined) misfits.set(item, misfit);

@@ -5,6 +5,7 @@ import { binaryOf, bytesOf, dataOf, textOf } from '../state/binary.ts';
 import { TopicKeys } from '../state/json-keys.ts';
 import { computedKeys, idOfSpelling, type KeyFormat, keyEncoderOf, spellingOf } from '../state/keys.ts';
 import { type Codec, structuredValues, valuesOf } from '../state/values.ts';
+import { KEYLESS_RECORD } from '../task/losses.ts';
 import { type Item, itemOf, sourceItemOf } from '../topology/item.ts';
 import type { Node, Source, SourceRecord, Step } from '../topology/node.ts';
 import { invalid, timestampOf } from '../topology/quantities.ts';
@@ -99,7 +100,7 @@ export function readGlobal(graph: Graph, topic: Topic): GlobalFlow {
     // instead of their canonical form.
     localName: keys.spelling === undefined ? `${name}/global` : `${name}/global-json`,
     changeOf(record) {
-      if (record.key === null) return undefined;
+      if (record.key === null) throw KEYLESS_RECORD;
       // Decodes the key and the value now, so that a bad row fails here, and not in the records that look it up.
       const decodedKey = decode(topic, record, 'key');
       const value = record.value && decode(topic, record, 'value');

@@ -374,7 +374,7 @@ type Readable<Key, Value> = Topic<string, Key, Value, never, never>;
  */
 export interface Sources {
   stream<Key, Value>(topic: Readable<Key, Value>, options?: SourceOptions<Key, Value>): Stream<Key, Value>;
-  /** Reads a topic as a table. A tombstone deletes its row, and a record without a key is dropped. */
+  /** Reads a topic as a table. A tombstone deletes its row, and a record without a key is a bad record. */
   table<Key, Value>(
     topic: Readable<Key, Value>,
     options?: SourceOptions<Present<Key>, Present<Value>> & TableOptions & SourceTableOptions,

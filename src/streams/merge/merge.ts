@@ -3,7 +3,7 @@
  *
  * A record waits until every other channel has passed its watermark. It may overtake an empty channel, once that channel has delivered
  * everything that was written up to `quietAfter` after the record arrived. If that could make the channel's own records late, the channel
- * must also be idle.
+ * must also be idle. The exception is a table that is read ahead (see `InputTiming.readsAhead`).
  */
 import type { Clock } from '../../base/environment.ts';
 import { type InputTiming, Risk } from '../topology/timing.ts';
@@ -64,11 +64,15 @@ const RANKS_PER_INPUT = 2 ** 24;
  * *time domain* if their records meet in a step.
  */
 export class Merge {
+  /** True if the record that {@link next} has chosen is read ahead. See `SourceRecord.isAhead`. */
+  isAhead = false;
   readonly #inputs: readonly MergeInput[];
   readonly #options: MergeOptions;
   readonly #waitMs: number;
   readonly #arrivals: Arrivals;
   readonly #lanes: Lane[] = [];
+  /** The indexes of the inputs that are read ahead. */
+  readonly #aheadInputs = new Set<number>();
   #hasFeedback = false;
   #wallMs = 0;
 
@@ -104,7 +108,7 @@ export class Merge {
    */
   next(): Lane | undefined {
     for (;;) {
-      const lane = this.#takeable();
+      const lane = this.#afterTables(this.#takeable());
       if (lane !== undefined) return lane;
       let hasChanged = false;
       for (const input of this.#inputs) hasChanged = input.fill() || hasChanged;
@@ -166,6 +170,22 @@ export class Merge {
     }
   }
 
+  /**
+   * Lets the tables that are read ahead go before `next`, and sets {@link isAhead}. Returns undefined if `next` must wait for one of them.
+   * Their watermarks promise nothing, because an earlier row may follow a later one.
+   */
+  #afterTables(next: Lane | undefined): Lane | undefined {
+    this.isAhead = false;
+    if (this.#aheadInputs.size === 0 || next === undefined || next.timing.readsAhead || !isOrdered(next)) return next;
+    for (const input of this.#aheadInputs) {
+      const row = this.#first(input);
+      this.isAhead = row !== undefined && !this.#lanes.some((lane) => lane.input === input && this.#holdsBack(lane, row));
+      if (this.isAhead) return row;
+    }
+    for (const lane of this.#lanes) if (lane.timing.readsAhead && !mayOvertake(next, lane)) return undefined;
+    return next;
+  }
+
   #takeable(): Lane | undefined {
     const first = this.#first(undefined);
     for (let input = 0; this.#hasFeedback && input < this.#inputs.length; input++) {
@@ -180,12 +200,12 @@ export class Merge {
    * their arrival, because by watermark they would wait behind every new record of the other channels.
    */
   #aheadOfClock(): Lane | undefined {
-    const isAhead = ({ channel }: Lane) => channel.watermark > this.#wallMs + CLOCK_SKEW_MS;
+    const isFuture = ({ channel }: Lane) => channel.watermark > this.#wallMs + CLOCK_SKEW_MS;
     for (const next of this.#lanes) {
-      if (next.channel.head === undefined || !isAhead(next)) continue;
+      if (next.channel.head === undefined || !isFuture(next)) continue;
       const ends = this.#arrivals.of(next.input, next.channel.headOffset)?.ends;
       const goesFirst = (lane: Lane) =>
-        lane.channel.head !== undefined && (isAhead(lane) ? precedes(lane, next) : lane.channel.headOffset < (ends?.[lane.input] ?? 0));
+        lane.channel.head !== undefined && (isFuture(lane) ? precedes(lane, next) : lane.channel.headOffset < (ends?.[lane.input] ?? 0));
       if (ends !== undefined && !this.#lanes.some(goesFirst) && this.#isFree(next)) return next;
     }
     return undefined;
@@ -242,6 +262,7 @@ export class Merge {
     const movedAtMs = this.#options.clock.monotonicMs();
     for (const [input, { channels, timing }] of this.#inputs.entries()) {
       this.#hasFeedback ||= timing.isFeedback;
+      if (timing.readsAhead) this.#aheadInputs.add(input);
       for (const [at, channel] of channels.entries()) {
         if (known.has(channel)) continue;
         const rank = (input - (timing.isTable ? RANKS_PER_INPUT : 0)) * RANKS_PER_INPUT + at;

@@ -235,6 +235,8 @@ class WriterChannel implements Channel {
   /** The offset below which the writer's records had been processed at the last {@link look}. */
   #takenUpTo = -1;
   #completeAtMs = Number.NEGATIVE_INFINITY;
+  /** An earlier completion of the writer. Lookups wait for a table that is read ahead, and a busy one may never reach the newest. */
+  #awaited: WriterCompletion | undefined;
 
   constructor(options: RepartitionInputOptions, writer: number, position: number) {
     this.name = `${options.writers.name}/${writer}`;
@@ -281,11 +283,13 @@ class WriterChannel implements Channel {
   }
 
   completion(): Completion {
-    const { completionOf, partition, writers } = this.#options;
+    const { completionOf, partition, writers, timing } = this.#options;
     if (this.#writer >= writers.tasks) return this.isCaughtUp ? FINISHED : INCOMPLETE;
     const found = completionOf(this.#writer);
     if (found === undefined) return INCOMPLETE;
-    if (this.#takenUpTo >= (found.ends[partition] ?? 0)) this.#completeAtMs = found.completeAtMs;
+    const reached = [found, this.#awaited].find((each) => each !== undefined && this.#takenUpTo >= (each.ends[partition] ?? 0));
+    if (reached !== undefined) this.#completeAtMs = Math.max(this.#completeAtMs, reached.completeAtMs);
+    if (timing.readsAhead && (reached !== undefined || this.#awaited === undefined)) this.#awaited = found;
     return { completeAtMs: this.#completeAtMs, activeAtMs: found.activeAtMs };
   }
 }

@@ -15,6 +15,8 @@ import { LATE } from '../topology/item.ts';
 import type { Row, Step } from '../topology/node.ts';
 
 const FORGOTTEN = '';
+/** Stands before the first version of a row that was read ahead. The row does not exist for lookups until they have reached its time. */
+const NOT_YET = '-';
 /** While the stream is quiet, its time forgets no version. A version is then forgotten after this long by the clock. */
 const MAX_AGE_MS = 7 * 86_400_000;
 
@@ -59,8 +61,9 @@ export class RowVersions {
     const time = this.#step.isFarAhead(timestamp) ? this.#lookupTime.value : timestamp;
     const isInOrder = row !== undefined && row.timestamp <= time;
     const superseded = isInOrder ? undefined : this.#takeVersionsAfter(id, time);
-    if (row === undefined && superseded === undefined) return;
-    const version = row !== undefined && row.timestamp < time ? this.#encode(id, row) : superseded;
+    let version = row !== undefined && row.timestamp < time ? this.#encode(id, row) : superseded;
+    if (row === undefined && this.#step.origin?.isAhead) version ??= NOT_YET;
+    if (row === undefined && version === undefined) return;
     if (version !== undefined) this.#versions.set(id, timeText(time), version);
     this.#replaced.push(Math.floor(this.#step.environment.wallMs()), timeText(time) + id);
     this.#oldest ??= this.#replaced.first();
@@ -77,7 +80,8 @@ export class RowVersions {
     if (row !== undefined && (row.timestamp <= time || this.#step.isFarAhead(row.timestamp))) return row;
     const [next] = this.#versions.range(id, { from: timeText(time + 1), to: AFTER_ALL }, 1);
     if (next?.[1] === FORGOTTEN) throw LATE;
-    const version = next && this.#codec.decode(next[1]);
+    if (next?.[1] === NOT_YET && timeAt(next[0], 0) > this.#lookupTime.value) return undefined;
+    const version = next === undefined || next[1] === NOT_YET ? undefined : this.#codec.decode(next[1]);
     if (version !== undefined && version.timestamp <= time) return version;
     const wasDeleted = this.#versions.floor(id, timeText(time)) !== undefined;
     if (wasDeleted) return undefined;
@@ -124,7 +128,7 @@ export class RowVersions {
     const later = this.#versions.range(id, { from: timeText(time + 1), to: AFTER_ALL });
     for (const [until] of later) this.#versions.delete(id, until);
     const first = later[0]?.[1];
-    if (first === undefined || first === FORGOTTEN) return first;
+    if (first === undefined || first === FORGOTTEN || first === NOT_YET) return first;
     return this.#codec.decode(first).timestamp < time ? first : undefined;
   }
 
@@ -134,9 +138,9 @@ export class RowVersions {
     const id = replacement.value.slice(TIME_CHARS);
     const forgotten = this.#versions.range(id, { from: '', to: until + AFTER_ALL });
     for (const [at] of forgotten) this.#versions.delete(id, at);
-    const isKnown = this.#rows.get(id) !== undefined || this.#versions.floor(id, AFTER_ALL) !== undefined;
-    const last = forgotten.at(-1);
+    const last = forgotten.findLast(([, version]) => version !== NOT_YET);
     if (last === undefined) return;
+    const isKnown = this.#rows.get(id) !== undefined || this.#versions.floor(id, AFTER_ALL) !== undefined;
     if (isKnown) this.#versions.set(id, last[0], FORGOTTEN);
     else if (this.#isPassed(replacement)) this.#forgottenDelete.value = Math.max(this.#forgottenDelete.value, timeAt(until, 0));
   }

@@ -151,19 +151,20 @@ export class StreamJoin implements Operator {
   #join(item: Item, id: string, text: string, own: JoinSide, other: JoinSide): void {
     const { timestamp } = item;
     const { graceMs, waitMs } = this.#shape;
+    const from = Math.max(timestamp - own.backMs, other.time.value - this.#keepMs + 1);
+    const partners = other.records.range(id, { from: timeText(from), to: timeText(timestamp + own.aheadMs + 1) });
     const mayLackPartners = timestamp + own.aheadMs + graceMs < other.time.value;
-    if (mayLackPartners && this.#step.failsWhenLate) {
+    const isLate = waitMs !== undefined && (mayLackPartners || this.#hasMissed(id, partners, own, other));
+    if (isLate && this.#step.failsWhenLate) {
       this.#step.late(item);
       return;
     }
-    const from = Math.max(timestamp - own.backMs, other.time.value - this.#keepMs + 1);
-    const partners = other.records.range(id, { from: timeText(from), to: timeText(timestamp + own.aheadMs + 1) });
     const isUnmatched = partners.length === 0 && own.keepsUnmatched;
     // Kafka does not let a record wait during the grace if its window had ended when it arrived. Its rules apply only without watermarks.
     const waitsUntil = timestamp + own.aheadMs + (waitMs ?? (this.#step.usesWatermarks ? graceMs : 0));
     const waits = isUnmatched && !this.#shape.isEager && waitsUntil >= this.time.value;
     const isDropped = partners.length === 0 && !own.keepsUnmatched && timestamp + this.#keepMs <= own.time.value;
-    if (waitMs !== undefined && !isDropped && (mayLackPartners || this.#hasMissed(id, partners, own, other))) this.#step.countLate();
+    if (isLate && !isDropped) this.#step.countLate();
     const tag = own.expiries.push(timestamp + this.#keepMs, id);
     own.records.set(id, timeText(timestamp) + tag, (waits ? 'w' : 'm') + text);
     if (waits) this.#unmatched.set(this.#dueTime(own, timestamp), tag, own.input + own.items.encode(item));
@@ -176,7 +177,7 @@ export class StreamJoin implements Operator {
     }
   }
 
-  /** Returns whether one of a new record's partners has already been emitted as unmatched. */
+  /** Returns whether one of a new record's partners has been emitted as unmatched: it waits no more, and has had no other partner. */
   #hasMissed(id: string, partners: readonly StoreEntry[], own: JoinSide, other: JoinSide): boolean {
     if (!other.keepsUnmatched) return false;
     return partners.some(([key]) => {

@@ -244,7 +244,7 @@ export class TaskLoop {
     const input = this.inputs[lane.input] as TaskInput;
     const record = lane.channel.head as SourceRecord;
     input.checkKey(record);
-    this.task.process(input.index, record);
+    this.task.process(input.index, this.#merge.isAhead ? markAhead(record) : record);
     lane.channel.shift();
     input.records++;
     this.#hasTaken = true;
@@ -298,4 +298,8 @@ export class TaskLoop {
     if (this.#failure === undefined && this.#hasWork() && this.#canCommit()) this.#beginCommit();
     await this.committing;
   }
+}
+
+function markAhead({ partition, offset, timestamp, key, value, headers, decoded }: SourceRecord): SourceRecord {
+  return { partition, offset, timestamp, key, value, headers, decoded, isAhead: true };
 }

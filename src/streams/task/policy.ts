@@ -19,10 +19,10 @@ export interface Policies {
   readonly onError: Policy;
   readonly onLate: Policy;
   /**
-   * The steps whose grace the user has not chosen. Nobody has agreed to lose their late records, so these fail with `error`, and `onError`
-   * applies. Only SQL has such steps.
+   * By their names, the steps whose grace the user has not chosen. Nobody has agreed to lose their late records, so these fail with the
+   * step's error, and `onError` applies. Only SQL has such steps.
    */
-  readonly impliedGraces?: { readonly steps: ReadonlySet<string>; readonly error: Error } | undefined;
+  readonly lateErrors?: ReadonlyMap<string, Error> | undefined;
   /**
    * Called for each failed record that does not stop the task, and for each record of a table that has no key. It is called even if the
    * transaction is later aborted.

@@ -130,7 +130,7 @@ export class TaskStep implements Step {
     this.signal = owner.signal;
     this.historyMs = historyOf(context.plan.topology.nodes, node);
     this.needsOld = needsOld || this.historyMs !== undefined;
-    this.failsWhenLate = context.policies.impliedGraces?.steps.has(this.name) ?? false;
+    this.failsWhenLate = context.policies.lateErrors?.has(this.name) ?? false;
     this.usesWatermarks = timing.usesWatermarks;
     this.watermarks = owner.watermarks.before(node);
     this.followsWatermark = own?.followsWatermark ?? false;
@@ -254,7 +254,7 @@ export class TaskStep implements Step {
   }
 
   late(item: Item): void {
-    if (this.failsWhenLate) this.failed(this.#context.policies.impliedGraces?.error, item);
+    if (this.failsWhenLate) this.failed(this.#context.policies.lateErrors?.get(this.name), item);
     else this.#owner.reject('onLate', this.name, this.origin ?? item, LATE, item.key);
   }
 

@@ -80,7 +80,7 @@ export class Task implements StepOwner {
   readonly #timed: readonly TaskStep[];
   readonly #calling: readonly AsyncCalls[];
   readonly #sources: readonly (readonly TaskStep[])[];
-  /** Detects table rows that are out of order. Only set if a step looks up rows. */
+  /** Detects table rows that are out of order. Only set if a step looks up a table that is not read ahead. */
   readonly #rowOrder: RowOrder | undefined;
   readonly #warnedAtMs = new Map<string, number>();
   #input: Input;
@@ -100,8 +100,9 @@ export class Task implements StepOwner {
       (input) => new PartitionTime(input, id.partition, subtopology.stores.length > 0, options.timeBound, options.inContext),
     );
     this.#input = must(subtopology.inputs[0], 'a sub-topology has an input');
-    if (subtopology.nodes.some(({ tables }) => tables !== undefined))
-      this.#rowOrder = new RowOrder(subtopology.inputs.map((input) => options.plan.timing.ofInput(input).isTable));
+    const timings = subtopology.inputs.map(options.plan.timing.ofInput);
+    const looksUp = subtopology.nodes.some(({ tables }) => tables !== undefined);
+    if (looksUp && timings.some(({ isTable, readsAhead }) => isTable && !readsAhead)) this.#rowOrder = new RowOrder(timings);
     this.#stores = subtopology.stores.map(({ name }) => {
       const committed = options.committedOf(name);
       return new Store(name, committed, options.cache, committed.isEmpty);
@@ -311,9 +312,11 @@ export class Task implements StepOwner {
     else log.warn('streams.record-failed', { application, ...place, error, count });
   }
 
+  /** Skips a table's record without a key. It is a loss of its own kind, because health has a remedy for it. */
   #skipKeyless(record: SourceRecord): void {
     const { application, policies } = this.#options;
     const place = this.#placeOf('source', record);
+    this.counts.dropped++;
     this.losses.add('keyless', place);
     policies.onFailure?.({ ...place, application, record, error: KEYLESS_RECORD });
   }
@@ -342,7 +345,7 @@ export class Task implements StepOwner {
     try {
       const item = node.source?.read(record, this.#stores.length > 0, this.partition);
       if (item !== undefined) return item;
-      this.counts.dropped++;
+      if (this.#options.policies.onError !== 'skip') throw KEYLESS_RECORD;
       this.#skipKeyless(record);
     } catch (error) {
       this.reject('onError', 'source', record, error, record.key);

@@ -16,6 +16,8 @@ export interface SourceRecord {
   readonly key: Uint8Array | null;
   readonly value: Uint8Array | null;
   readonly headers: readonly RecordHeader[];
+  /** True for a table's record that is processed before a stream's earlier records (see `InputTiming.readsAhead`). */
+  readonly isAhead?: boolean | undefined;
   /** Set if the topic has a registry serde, which only a consumer can decode. Each field throws if it is invalid. */
   readonly decoded?: { readonly key: unknown; readonly value: unknown; detach?(): void } | undefined;
 }
@@ -125,7 +127,7 @@ export interface Step {
   readonly historyMs: number | undefined;
   /** How soon a replaced or deleted value must leave the state, by the clock. It may change, and is infinite if no topic says. */
   readonly erasureMs: number;
-  /** True if a late record counts as a failed one here. See `Policies.impliedGraces`. */
+  /** True if a late record counts as a failed one here. See `Policies.lateErrors`. */
   readonly failsWhenLate: boolean;
   /** The input record that is being processed. Undefined during work that time has made due, such as closing windows. */
   readonly origin: SourceRecord | undefined;

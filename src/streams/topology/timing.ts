@@ -36,6 +36,11 @@ export interface InputTiming {
   readonly domain: number;
   /** True if the input feeds a table that is looked up. Its records go first if watermarks tie. */
   readonly isTable: boolean;
+  /**
+   * True if the input only feeds tables that keep their versions. A lookup finds the row of its time there anyway, so each lookup comes after
+   * all records that the input has. A row with a later time then cannot hide the rows behind it.
+   */
+  readonly readsAhead: boolean;
   /** True if the input's records depend on what its own sub-topology writes. Other inputs must not wait for it. */
   readonly isFeedback: boolean;
   /**
@@ -135,11 +140,14 @@ export class Timing {
   readonly ofInput = byIdentity((input: Input): InputTiming => {
     const { topic, sources } = input;
     const risk = Math.max(...sources.map(this.#risk));
+    const isTable = sources.some(this.#isLookedUp);
+    const isFeedback = this.#dependsOn(topic, input, new Set());
     return {
       risk,
       domain: this.#domains.findIndex((nodes) => nodes.includes(sources[0] as Node)),
-      isTable: sources.some(this.#isLookedUp),
-      isFeedback: this.#dependsOn(topic, input, new Set()),
+      isTable,
+      readsAhead: isTable && !isFeedback && sources.every(this.#mayRunAhead),
+      isFeedback,
       isHeld: risk > Risk.ORDER && sources.some(this.#isHeld),
     };
   });
@@ -212,6 +220,13 @@ export class Timing {
   readonly #isLookedUp = byIdentity(
     (node: Node): boolean => this.#nodes.some((other) => other.tables?.includes(node)) || this.#after(node).some(this.#isLookedUp),
   );
+
+  /** Whether the node's records may be ahead of other inputs: they stay in their task, and meet those only in lookups by time. */
+  readonly #mayRunAhead = byIdentity((node: Node): boolean => {
+    const isAlone = node.parents.length <= 1 && node.tables === undefined && node.time === undefined && node.sink === undefined;
+    const isReadByTime = this.#nodes.every(({ tables, historyMs }) => historyMs !== undefined || !tables?.includes(node));
+    return isAlone && isReadByTime && this.#after(node).every(this.#mayRunAhead);
+  });
 
   readonly #usesTime = byIdentity((node: Node): boolean => node.time !== undefined || this.#after(node).some(this.#usesTime));
 

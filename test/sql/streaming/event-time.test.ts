@@ -23,6 +23,14 @@ it('a left join reports a row as unmatched only after its window', async () => {
   expect(await results(KSQLDB + paid('1 HOUR'), inputs)).toHaveLength(3);
 });
 
+it.each(['LEFT', 'FULL'])('the partner of a row that a %s join has written as unmatched stops the query', async (kind) => {
+  const inputs = [order(1, 0), payment(9, HOUR + 20_000), payment(1, HOUR)];
+  const join = (within: string) => DEFAULT + paid(within, kind).replace('o.id, p', kind === 'FULL' ? 'ROWKEY, p' : 'o.id, p');
+  expect((await outcome(join('1 HOUR'), inputs)).error).toMatch(/written as unmatched.*GRACE PERIOD/);
+  expect(await results(join('1 HOUR GRACE PERIOD 1 MINUTE'), inputs)).toEqual([[1, { PAID: 30 }]]);
+  expect((await outcome(join('1 HOUR GRACE PERIOD 5 SECONDS'), inputs)).error).toBeUndefined();
+});
+
 it('a join and a window of a day or more have a grace', async () => {
   const inputs = [order(1, 0), order(2, 60 * HOUR), payment(2, 60 * HOUR), payment(1, 40 * HOUR)];
   expect(await results(DEFAULT + paid('2 DAYS', 'INNER'), inputs)).toHaveLength(2);
@@ -55,6 +63,7 @@ it("a late row joins the table's row of its own time", async () => {
     ['Rome', 'Oslo'],
     ['Rome', 'Rome'],
   ]);
+  expect((await outcome(DEFAULT + join, [...inputs, order(3, 25 * HOUR), order(4, 15)])).error).toMatch(/not kept any more/);
 });
 
 it('a FULL JOIN of tables stops where two keys with a null would match', async () => {

@@ -4,7 +4,6 @@ import { itemOf } from '../../../streams/topology/item.ts';
 import type { Node, Source as NodeSource } from '../../../streams/topology/node.ts';
 import { columnsIn, firstColumnOf, type Source } from '../../catalog/source.ts';
 import { keyTypesOf, keyValuesOf } from '../../pull/identities.ts';
-import { rejectKeyless } from '../../topology/error-policy.ts';
 import type { BuildOptions } from '../../topology/options.ts';
 import { type DecodedRecord, RowDecoder } from '../../topology/records.ts';
 import type { Row, Value } from '../../types.ts';
@@ -31,7 +30,7 @@ export async function addScan(view: ViewGraph, step: ScanStep, options: BuildOpt
     }
     const { partition = taskPartition, offset } = record;
     const { key, row, timestamp, misfit } = decode(record, partition);
-    if (key === null && table !== undefined) return rejectKeyless(view.onError);
+    if (key === null && table !== undefined) return undefined;
     // A pull query compares the versions of a key by their records' own timestamps, even if the table has a TIMESTAMP column.
     const scanned: ScannedRecord = { key, row, timestamp: table === undefined ? timestamp : record.timestamp, misfit, partition, offset };
     return itemOf(null, undefined, scanned, record.timestamp);
