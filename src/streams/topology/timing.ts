@@ -37,8 +37,8 @@ export interface InputTiming {
   /** True if the input feeds a table that is looked up. Its records go first if watermarks tie. */
   readonly isTable: boolean;
   /**
-   * True if the input only feeds tables that keep their versions. A lookup finds the row of its time there anyway, so each lookup comes after
-   * all records that the input has. A row with a later time then cannot hide the rows behind it.
+   * True if the input only feeds tables that keep their versions, where a lookup finds the row of its time anyway. All records that the
+   * input has then go before each lookup, so that a row with a later time cannot hide the rows behind it.
    */
   readonly readsAhead: boolean;
   /** True if the input's records depend on what its own sub-topology writes. Other inputs must not wait for it. */
