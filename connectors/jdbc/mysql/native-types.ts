@@ -1,5 +1,5 @@
 /** MySQL's column types for decimals, text and bytes, and for Debezium's bits, years, geometries and vectors. */
-import type { Schema, Struct, Value } from 'flotilla/connect';
+import { DataError, type Schema, type Struct, type Value } from 'flotilla/connect';
 import { BITS, bitLengthOf, plainWkbOf } from '../sink/debezium.ts';
 
 const MAX_BITS = 64;
@@ -45,6 +45,10 @@ export function storedBytesOf(value: Value): Uint8Array | undefined {
     return bytes;
   }
   if (typeof value !== 'object' || value === null || !('wkb' in value)) return undefined;
+  const { extensions } = value as Struct;
+  const closed = extensions instanceof Map ? extensions.get('closed') : (extensions as Struct | null | undefined)?.['closed'];
+  if (closed === 'true')
+    throw new DataError("MySQL's geometries cannot say that a path is closed. Capture it as text, with text.types=path.");
   const srid = Buffer.alloc(4);
   srid.writeUInt32LE(Number((value as Struct)['srid'] ?? 0) >>> 0);
   return Buffer.concat([srid, plainWkbOf(value as Struct)]);

@@ -56,9 +56,17 @@ export function literal(text: TextValue, type: string, zone: Zone): string {
   const reading = type === 'timestamptz' ? parseTimestamp(text) : undefined;
   // Write instants in UTC, because a server may not know zones by name.
   if (reading !== undefined)
-    return `'${timestampText(reading.offset === undefined ? zone.toInstant(reading.local) : reading.local - reading.offset)}'`;
+    return `'${withoutEra(timestampText(reading.offset === undefined ? zone.toInstant(reading.local) : reading.local - reading.offset))}'`;
   // Strip the time of day from a date, because MariaDB refuses it.
-  return stringLiteral(type === 'date' ? text.replace(/^(\d{4}-\d\d-\d\d)[T ].*/, '$1') : text);
+  if (type === 'date') return stringLiteral(withoutEra(text).replace(/^(\d{4}-\d\d-\d\d)[T ].*/, '$1'));
+  return stringLiteral(type === 'timestamp' ? withoutEra(text) : text);
+}
+
+/** Rewrites the year 1 BC as MySQL's year 0. @throws DataError for an earlier year, of which MySQL would drop the BC */
+function withoutEra(text: string): string {
+  if (!text.endsWith(' BC')) return text;
+  if (!text.startsWith('0001-')) throw new DataError('The date is before the year 0, which is the first that MySQL has.');
+  return `0000${text.slice(4, -' BC'.length)}`;
 }
 
 export async function columnsOf(session: Session, table: TableName): Promise<Column[] | undefined> {
