@@ -4,6 +4,7 @@ import { copyOf } from '../base/bytes.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { Client, NormalizedOffsetSpec, OffsetRange, RecordHeader } from '../client/index.ts';
 import { VIEW_HEADER } from '../contracts/sql-state.ts';
+import { RESYNC_HEADER } from '../contracts/table-topics.ts';
 import { offsetsAt } from './offsets-at.ts';
 
 /**
@@ -95,7 +96,10 @@ export interface SampledRecord {
   readonly headers: readonly RecordHeader[];
 }
 
-/** Returns some of the newest records that have a value, with the newest last. */
+/**
+ * Returns some of the newest records that have a value, with the newest last. It looks past the deletes of a resync's sweep, however many
+ * they are, because those have the key and the columns that their table had before a migration.
+ */
 export async function sampleRecords(client: Client, topic: string, count: number, signal: AbortSignal) {
   const filled = (await resolveRanges(client, topic, count, {}, signal)).filter(({ from, to }) => from < to);
   const stride = Math.ceil(filled.length / SAMPLE_PARTITIONS);
@@ -103,12 +107,17 @@ export async function sampleRecords(client: Client, topic: string, count: number
   const maxRecords = Math.ceil(SAMPLE_RECORDS / ranges.length);
   const maxBytes = SAMPLE_BYTES / ranges.length;
   const kept = new Map<number, SampledRecord[]>();
-  for (const offsets of SAMPLE_OFFSETS) {
+  let hasSweep = false;
+  for (const offsets of [...SAMPLE_OFFSETS, Infinity]) {
+    if (offsets === Infinity && !hasSweep) break;
     const tails = ranges.map((range) => ({ ...range, from: Math.max(range.from, range.to - Math.ceil(offsets / ranges.length)) }));
     for await (const { partition, records } of readBatches(client, topic, tails, signal)) {
       const own = kept.get(partition) ?? [];
-      for (const { key, value, timestamp, headers } of records)
-        if (value !== null) own.push({ key: key && copyOf(key), value: copyOf(value), timestamp, headers: describingHeaders(headers) });
+      for (const { key, value, timestamp, headers } of records) {
+        if (headers.some((header) => header.key === RESYNC_HEADER)) hasSweep = true;
+        else if (value !== null)
+          own.push({ key: key && copyOf(key), value: copyOf(value), timestamp, headers: describingHeaders(headers) });
+      }
       own.splice(0, Math.max(0, own.length - maxRecords));
       let bytes = own.reduce((sum, { key, value }) => sum + (key?.length ?? 0) + value.length, 0);
       for (; bytes > maxBytes && own.length > 1; own.shift()) bytes -= (own[0]?.key?.length ?? 0) + (own[0]?.value.length ?? 0);

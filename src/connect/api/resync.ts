@@ -3,13 +3,11 @@
  * mark), writes every row again, and deletes the keys that have no record since the mark (the sweep). docs/connect/resync.md is the manual.
  */
 import type { ResyncProgress } from '../../contracts/connect-stale.ts';
+import { RESYNC_HEADER } from '../../contracts/table-topics.ts';
 import type { TopicCursor } from './destination.ts';
 import type { ConnectRecord, Data, SinkRecord, SourceRecord } from './record.ts';
 
-/** The header of the deletes and tombstones that a sweep writes. Its value is the resync's id, as UTF-8 text. */
-export const RESYNC_HEADER = '__flotilla.resync';
-
-export { SUPERSEDED_HEADER } from '../../contracts/table-topics.ts';
+export { RESYNC_HEADER, SUPERSEDED_HEADER } from '../../contracts/table-topics.ts';
 
 /** Whether a record is a delete or a tombstone that a source's sweep has written. */
 export function isSweepRecord({ headers }: { readonly headers: readonly { readonly key: string }[] }): boolean {

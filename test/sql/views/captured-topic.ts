@@ -21,16 +21,16 @@ export class CapturedTopic {
     for (const row of rows) await this.#send(row, 'c');
   }
 
-  async delete(row: Fields): Promise<void> {
-    await this.#send(row, 'd');
-    await this.#producer.send(this.#topic, { key: this.#keyOf(row), value: null });
+  async delete(row: Fields, headers: Record<string, string> = {}): Promise<void> {
+    await this.#send(row, 'd', headers);
+    await this.#producer.send(this.#topic, { key: this.#keyOf(row), value: null, headers });
   }
 
-  async #send(row: Fields, op: string): Promise<void> {
+  async #send(row: Fields, op: string, headers: Record<string, string> = {}): Promise<void> {
     const after = { ...this.#schemaOf(Object.keys(this.columns)), field: 'after' };
     const schema = { type: 'struct', fields: [after, { type: 'string', field: 'op' }] };
     const value = JSON.stringify({ schema, payload: { after: op === 'd' ? null : row, op } });
-    await this.#producer.send(this.#topic, { key: this.#keyOf(row), value });
+    await this.#producer.send(this.#topic, { key: this.#keyOf(row), value, headers });
   }
 
   #keyOf(row: Fields): string {

@@ -178,3 +178,25 @@ it("keeps a row whose key's old form is deleted in another partition", () =>
     },
     ORDERS,
   ));
+
+it('a view of a view follows a column that is added to the key, although the newest records are deletes of the old keys', () =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      const orders = new CapturedTopic(await cluster.client(), 'orders');
+      await orders.upsert(...ROWS);
+      await workers.run(`CREATE MATERIALIZED VIEW copy AS SELECT * FROM orders WHERE amount > 0;
+        CREATE MATERIALIZED VIEW counts AS SELECT customer, count(*) AS n FROM copy GROUP BY customer;`);
+      const { columns } = orders;
+      orders.columns = { ...columns, line: 'int32' };
+      orders.key = ['id', 'line'];
+      await orders.upsert({ id: 4, line: 1, customer: 'cy', amount: 1 }, { id: 4, line: 2, customer: 'di', amount: 1 });
+      await orders.upsert(...ROWS.map((row) => ({ ...row, line: 0 })));
+      orders.columns = columns;
+      orders.key = ['id'];
+      for (const row of ROWS) await orders.delete(row, { '__flotilla.resync': 'resync-1' });
+      expect(await settled(workers, 'SELECT id, line FROM copy')).toBe('1,0 2,0 3,0 4,1 4,2');
+      expect(await settled(workers, 'SELECT * FROM counts')).toBe('ada,2 bob,1 cy,1 di,1');
+    },
+    ORDERS,
+  ));
