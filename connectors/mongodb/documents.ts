@@ -1,5 +1,6 @@
 /** Turns Connect's values, and JSON text with MongoDB's extensions, into the driver's values. No number is rounded, and no field moves. */
 import { DataError, Decimal, JsonNumber, LOGICAL, parseExact, parseOrdered, type Schema, type Struct, type Value } from 'flotilla/connect';
+import { VARIABLE_DECIMAL, variableDecimalOf } from '../common/schemaless.ts';
 import { type DocumentFields, decode, farDateError } from './bson.ts';
 import type { MongoDriver } from './connection.ts';
 
@@ -55,6 +56,7 @@ export class DocumentConverter {
     if (typeof value !== 'object' || value === null || value instanceof Uint8Array || value instanceof Date) return value ?? null;
     if (value instanceof JsonNumber) return this.#parseNumber(value.text);
     if (value instanceof Decimal) return this.#decimal(String(value));
+    if (schema?.name === VARIABLE_DECIMAL) return this.#decimal(String(variableDecimalOf({ schema, value })));
     if (depth >= MAX_DEPTH) throw new DataError(`The document is nested deeper than ${MAX_DEPTH} levels.`);
     const inner = (each: Schema | undefined, item: Value | undefined) => this.#convert(each, item, depth + 1, isExtended);
     if (Array.isArray(value)) return value.map((item) => inner(schema?.items, item));

@@ -20,6 +20,7 @@ export const redisSink = defineSink({
   config: SETTINGS,
   guarantee: 'exactly-once',
   keepsTables: true,
+  storesJson: true,
   async validate(context) {
     const connection = await Connection.open(context);
     try {

@@ -282,6 +282,8 @@ export interface SinkDefinition<Declared extends Settings = Settings, State = un
    * without a schema are decimals again. Default: true if the sink has a `sweep`.
    */
   readonly keepsTables?: boolean;
+  /** Whether such a sink stores a row as JSON text. A view's row then gets no schema, and so stays as its topic has it. Default: false. */
+  readonly storesJson?: boolean;
   /** The most records in one call of `write`. The worker never waits to fill a batch. Default: 500. */
   batchSize?(config: ConfigOf<Declared>): number;
   /** The topics for `context.report`. `name` is the connector's. A configuration is refused if the sink would read one of them. */

@@ -72,7 +72,7 @@ export class Pipeline {
   readonly #steps: readonly Step[];
   /** Present for a sink that keeps a table, which must not store a decimal as base64. */
   readonly #scales: ScalesParser | undefined;
-  readonly #viewRows = new ViewRowReader();
+  readonly #viewRows: ViewRowReader | undefined;
   /** The stage that is running. */
   #stage: PipelineStage;
   /** Caches the last converted headers if they are frozen, because some sources give every record the same ones. */
@@ -91,6 +91,8 @@ export class Pipeline {
     this.#stages = { key: stageOf('key'), value: stageOf('value'), header: stageOf('header') };
     const isForTables = keepsTables(resolved.plugin);
     this.#scales = isForTables ? new ScalesParser() : undefined;
+    const storesJson = resolved.plugin.kind === 'sink' && resolved.plugin.storesJson === true;
+    this.#viewRows = isForTables && !storesJson ? new ViewRowReader() : undefined;
     this.#stage = this.#stages.value;
     this.#steps = resolved.steps.map(({ plugin, config, alias, predicate, negate }) => {
       const transform = plugin.create(config, { clock, warn, reportLoss });
@@ -287,9 +289,10 @@ export class Pipeline {
 
   /** Gives plain JSON the types that a view's or a source's header names, if the sink keeps a table. */
   #withTypes(record: SinkRecord, stored: StoredRecord): SinkRecord {
-    const columns = this.#scales && stored.headers.findLast(({ key }) => key === COLUMNS_HEADER)?.value;
-    if (!columns || record.valueSchema !== undefined || !isStruct(record.value)) return this.#withDecimals(record, stored);
-    const { schema, value } = this.#viewRows.read(columns, record.value);
+    const viewRows = this.#viewRows;
+    const columns = viewRows && stored.headers.findLast(({ key }) => key === COLUMNS_HEADER)?.value;
+    if (!viewRows || !columns || record.valueSchema !== undefined || !isStruct(record.value)) return this.#withDecimals(record, stored);
+    const { schema, value } = viewRows.read(columns, record.value);
     return { ...record, valueSchema: schema, value };
   }
 
