@@ -207,6 +207,12 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       reads: ['connectors/mysql/', 'connectors/postgresql/', 'connectors/iceberg/'],
     },
     {
+      name: 'long-chain',
+      tests: long('test/connectors/chain/'),
+      needs: [postgresql18, mysql, mongodb, redis, opensearch, seaweedfs, java, python],
+      reads: ['postgresql', 'mysql', 'mongodb', 'jdbc', 'elasticsearch', 'iceberg', 'redis'].map((name) => `connectors/${name}/`),
+    },
+    {
       name: 'long-verify',
       tests: long('test/connectors/verify/'),
       needs: [mysql, postgresql, mongodb, seaweedfs, java, python],

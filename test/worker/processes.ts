@@ -44,6 +44,7 @@ export class Running implements AsyncDisposable {
 }
 
 export interface Status {
+  readonly name?: string;
   readonly tasks?: readonly { readonly state: string; readonly worker_id: string; readonly trace?: string }[];
 }
 

@@ -74,6 +74,16 @@ const DRAWS: readonly (readonly [RegExp, Draw])[] = [
   [/^boolean\[\]$/, (random) => `{${listOf(2_200, () => random.below(2))}}`],
 ];
 
+/** Returns the values at a type's edges. */
+export function edgesOf(type: string): string[] {
+  return [...new Set([TYPES, EXTREMES, MORE_VALUES].flatMap((values) => values[type] ?? []))];
+}
+
+/** Returns a random value, if the type has others than its edges. */
+export function drawValue(random: SeededRandom, type: string): string | undefined {
+  return DRAWS.find(([types]) => types.test(type))?.[1](random);
+}
+
 /** The values of the types for a source with these `text.types`. */
 export class Values {
   readonly #textTypes: readonly string[];
@@ -85,7 +95,7 @@ export class Values {
   /** The values at a type's edges. */
   edges(type: string): string[] {
     const inexact = this.#isText(type) ? undefined : Object.values(INEXACT).find(({ types }) => types.test(type));
-    return [TYPES, EXTREMES, MORE_VALUES].flatMap((values) => values[type] ?? []).filter((value) => !inexact?.values.test(value));
+    return edgesOf(type).filter((value) => !inexact?.values.test(value));
   }
 
   draw(random: SeededRandom, type: string): string {
@@ -161,7 +171,7 @@ function clockOf(micros: bigint): string {
   return `${micros / 3_600_000_000n}:${(micros / 60_000_000n) % 60n}:${(Number(micros % 60_000_000n) / 1e6).toFixed(6)}`;
 }
 
-function shapeOf({ x, y, a, b, c, center, radius, wkb, extensions }: Record<string, Json>, type: string): string {
+export function shapeOf({ x, y, a, b, c, center, radius, wkb, extensions }: Record<string, Json>, type: string): string {
   if (type === 'point') return `${x},${y}`;
   if (type === 'line') return `{${[a, b, c]}}`;
   if (type === 'circle') return `${shapeOf(center as Record<string, Json>, 'point')},${radius}`;

@@ -25,6 +25,8 @@ export interface Database {
   run(sql: string): Promise<unknown>;
   /** Returns the server's text for each value. */
   rows(sql: string): Promise<(string | null)[][]>;
+  /** Returns statements that convert a value which does not fit, if the database can do that. */
+  lenient(statements: string): string;
   /** Returns the statement that inserts a row unless its key is taken. */
   insert(into: string): string;
   /** Returns the clauses of ALTER TABLE that give a column this type and nullability. */
@@ -55,14 +57,15 @@ export async function openMysql(opened: AsyncDisposableStack): Promise<Database>
     setUp: '',
     run: (sql) => session.query(sql),
     rows: async (sql) => (await session.query({ sql, rowsAsArray: true, typeCast: (field) => field.string('utf8') }))[0] as string[][],
+    lenient: (statements) => `SET sql_mode = ''; ${statements} SET sql_mode = 'STRICT_ALL_TABLES';`,
     insert: (into) => `INSERT INTO ${into} ON DUPLICATE KEY UPDATE version = version;`,
     modify: (column) => `MODIFY ${definitionOf(column)}`,
     after: (column) => `AFTER ${column}`,
   };
 }
 
-export async function openPostgresql(opened: AsyncDisposableStack): Promise<Database> {
-  const server = opened.use(await PostgresqlServer.start());
+export async function openPostgresql(opened: AsyncDisposableStack, version?: 18): Promise<Database> {
+  const server = opened.use(await PostgresqlServer.start({}, version));
   await server.query('CREATE DATABASE shop');
   const session = opened.adopt(await server.connect('shop'), (client) => client.end());
   await session.query("SET timezone = 'UTC'");
@@ -80,6 +83,7 @@ export async function openPostgresql(opened: AsyncDisposableStack): Promise<Data
     setUp: 'ALTER TABLE orders REPLICA IDENTITY FULL;',
     run: (sql) => session.query(sql),
     rows: async (text) => (await session.query({ text, rowMode: 'array', types: { getTypeParser: () => String } })).rows,
+    lenient: String,
     insert: (into) => `INSERT INTO ${into} ON CONFLICT DO NOTHING;`,
     modify: ({ name, type, isRequired }) => `ALTER ${name} TYPE ${type.sql}, ALTER ${name} ${isRequired ? 'SET' : 'DROP'} NOT NULL`,
     after: () => '',

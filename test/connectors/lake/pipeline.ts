@@ -1,7 +1,6 @@
 /** The manual's two connectors, from a database's table to an Iceberg table, and what happens around them. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect } from '../../../src/client/index.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { run } from '../../processes.ts';
 import { differences, type Rows } from '../copy/compare.ts';
@@ -60,7 +59,7 @@ export class Pipeline {
     const { table, workers } = pipeline;
     await database.run(table.create());
     await database.run(`BEGIN; ${Array.from({ length: SNAPSHOT_ROWS }, () => table.insert()).join('')} COMMIT;`);
-    await using client = await connect({ bootstrap: workers.bootstrap });
+    const { client } = workers;
     await client.admin.createTopic({ name: pipeline.#topic, partitions: PARTITIONS });
     // As the manual says, because a new key or type is not a compatible change of a registered schema.
     for (const part of ['key', 'value']) await client.admin.schemas.setCompatibility(`${pipeline.#topic}-${part}`, 'NONE');

@@ -136,18 +136,18 @@ export class Table {
     return `ALTER TABLE orders ${this.#database.modify(changed)};`;
   }
 
-  /** Returns the statements of a migration, for MySQL. They run without a strict mode, so that the server converts what does not fit. */
-  migrate(kind: Migration): string {
+  /** Returns the statements of a migration. PostgreSQL runs only those that refill the table, with `rows` rows. */
+  migrate(kind: Migration, rows = REFILLED_ROWS): string {
     const statements: Record<Migration, () => string> = {
       convert: () => `ALTER TABLE orders ${this.#convert()};`,
       'change the key': () => (this.#shortKey === undefined ? this.#extendKey() : this.#shortenKey(this.#shortKey)),
       generate: () => this.#generate(),
-      truncate: () => `TRUNCATE orders; ${this.#refill()}`,
+      truncate: () => `TRUNCATE orders; ${this.#refill(rows)}`,
       'swap as gh-ost': () => this.#swap('_orders_gho', '_orders_del'),
       'swap as pt-online-schema-change': () => this.#swap('_orders_new', '_orders_old', true),
-      'drop and create': () => `DROP TABLE orders; ${this.create()} ${this.#refill()}`,
+      'drop and create': () => `DROP TABLE orders; ${this.create()} ${this.#refill(rows)}`,
     };
-    return `SET sql_mode = ''; ${statements[kind]()} SET sql_mode = 'STRICT_ALL_TABLES';`;
+    return this.#database.lenient(statements[kind]());
   }
 
   /** Returns the clause that converts a random column. */
@@ -195,9 +195,9 @@ export class Table {
   }
 
   /** Inserts rows, some of them with keys that the table has had before. */
-  #refill(): string {
+  #refill(rows: number): string {
     const next = () => (this.#random.chance(0.3) ? this.insert(1 + this.#random.below(this.#keysUsed)) : this.insert());
-    return `BEGIN; ${Array.from({ length: REFILLED_ROWS }, next).join('')} COMMIT;`;
+    return `BEGIN; ${Array.from({ length: rows }, next).join('')} COMMIT;`;
   }
 
   /** The columns that a statement can set. */

@@ -1,29 +1,83 @@
-/** A real broker and two real workers, which can be killed and frozen. */
+/** A real broker and real workers, which can be killed and frozen. */
+import { writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type Client, connect } from '../../../src/client/index.ts';
 import { DevCluster } from '../../dev-cluster.ts';
-import { freePorts } from '../../processes.ts';
+import { freePorts, TemporaryDirectory } from '../../processes.ts';
 import { create, Running, type Status, statusOf } from '../../worker/processes.ts';
 
 export const SESSION_MS = 3_000;
 const WITHIN_MS = 180_000;
+const POLL_MS = 1_000;
 const KEPT_LOG_CHARACTERS = 3_000;
+/** These only make the broker notice sooner what has expired. */
+const CHECK_INTERVALS = ['log.retention.check.interval.ms', 'offsets.retention.check.interval.ms'].map((key) => `--set=${key}=1000`);
+
+/** Returns the option with which Node moves a new process's clock ahead by the days in a file. */
+function clockOption(file: string): string {
+  const module = `import { readFileSync } from 'node:fs';
+    const aheadMs = 86400000 * Number(readFileSync(${JSON.stringify(file)}, 'utf8'));
+    const { now } = Date;
+    Date.now = () => now() + aheadMs;`;
+  return `--import=data:text/javascript,${encodeURIComponent(module)}`;
+}
 
 export class Workers implements AsyncDisposable {
   readonly bootstrap: string;
+  readonly client: Client;
   /** By the address at which each listens. */
   readonly #processes = new Map<string, Running>();
   readonly #connectors = new Set<string>();
 
-  private constructor(bootstrap: string) {
-    this.bootstrap = bootstrap;
+  readonly #cluster: DevCluster;
+  readonly #daysFile: string;
+  #daysAhead = 0;
+
+  private constructor(cluster: DevCluster, client: Client, daysFile: string) {
+    this.client = client;
+    this.bootstrap = cluster.bootstrap;
+    this.#cluster = cluster;
+    this.#daysFile = daysFile;
   }
 
-  static async start(opened: AsyncDisposableStack): Promise<Workers> {
-    const cluster = opened.use(await DevCluster.start({ brokers: 1, quiet: true }));
-    const workers = opened.use(new Workers(cluster.bootstrap));
-    const port = await freePorts(2);
-    await Promise.all([0, 1].map((at) => workers.#launch(`127.0.0.1:${port + at}`)));
+  static async start(opened: AsyncDisposableStack, count = 2): Promise<Workers> {
+    const daysFile = opened.use(new TemporaryDirectory()).join('days');
+    writeFileSync(daysFile, '0');
+    const env = { NODE_OPTIONS: clockOption(daysFile) };
+    const cluster = opened.use(await DevCluster.start({ brokers: 1, quiet: true, args: CHECK_INTERVALS, env }));
+    const client = opened.use(await connect({ bootstrap: cluster.bootstrap }));
+    const workers = opened.use(new Workers(cluster, client, daysFile));
+    const port = await freePorts(count);
+    await Promise.all(Array.from({ length: count }, (_, at) => workers.#launch(`127.0.0.1:${port + at}`)));
     return workers;
+  }
+
+  /** Runs SQL statements, and returns their results. */
+  async sql(statements: string) {
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify({ ksql: statements }) };
+    const answer = await fetch(`${this.url}/ksql`, request);
+    if (!answer.ok) throw new Error(`${answer.status} ${await answer.text()}`);
+    return answer.json();
+  }
+
+  /** Kills the broker, and waits until another one answers. */
+  async killBroker(): Promise<void> {
+    await this.#cluster.end(1, 'SIGKILL');
+    this.#cluster.start(1);
+    await this.client.admin.listTopics();
+  }
+
+  /**
+   * Kills all processes, and starts the workers only after a broker with a later clock has dropped what has expired. Their own clocks stay
+   * right, because the other systems refuse requests from the future.
+   */
+  async skipDays(days: number): Promise<void> {
+    await this[Symbol.asyncDispose]();
+    this.#daysAhead += days;
+    writeFileSync(this.#daysFile, String(this.#daysAhead));
+    await this.killBroker();
+    await sleep(2 * SESSION_MS);
+    await Promise.all(Array.from(this.#processes.keys(), (address) => this.#launch(address)));
   }
 
   /** Creates a connector, or edits it. */
@@ -48,10 +102,12 @@ export class Workers implements AsyncDisposable {
 
   /** Repeats `check` until it finds nothing, or the time is up. Returns its last findings. @throws Error at once if a task has failed */
   async until(check: () => Promise<readonly string[]>): Promise<readonly string[]> {
-    for (const deadline = performance.now() + WITHIN_MS; ; await sleep(500)) {
+    for (const deadline = performance.now() + WITHIN_MS; ; await sleep(POLL_MS)) {
       const statuses = await Promise.all(Array.from(this.#connectors, (name) => statusOf(this.url, name)));
-      const failed = statuses.flatMap(({ tasks = [] }) => tasks).find(({ state }) => state === 'FAILED');
-      if (failed !== undefined) throw new Error(failed.trace);
+      const traces = statuses.flatMap(({ name, tasks = [] }) =>
+        tasks.flatMap(({ state, trace }) => (state === 'FAILED' ? `${name}: ${trace}` : [])),
+      );
+      if (traces.length > 0) throw new Error(traces.join('\n'));
       const found = await check();
       if (found.length === 0) return found;
       if (performance.now() > deadline) return [...found, this.#account(statuses)];
