@@ -23,7 +23,8 @@ function listedKeys(text: string): string[] {
 }
 
 function declaredKeys(settings: Settings): string[] {
-  const keys = Object.entries(settings).flatMap(([key, { aliases = [] }]) => [key, ...aliases]);
+  const documented = Object.entries(settings).filter(([, { type }]) => type !== 'retired');
+  const keys = documented.flatMap(([key, { aliases = [] }]) => [key, ...aliases]);
   return keys.map((key) => (key.endsWith('.') ? `${key}*` : key)).sort();
 }
 
