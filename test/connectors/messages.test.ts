@@ -20,6 +20,7 @@ const OTHER_WORDS = [
   'source.query',
   'source.gtid',
   'source.lsid',
+  'ns.coll',
   'database.table',
   'database.table.column',
   'database.collection',

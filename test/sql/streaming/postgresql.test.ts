@@ -33,9 +33,11 @@ test("GROUP BY 1 stays ksqlDB's constant if the first item is an aggregate", asy
   expect(await table('SELECT COUNT(*) AS n, 1 AS k FROM orders GROUP BY 1', order('a', 1), order('b', 1))).toEqual({ 1: { N: 2 } });
 });
 
-test("the clock may filter a stream's rows, but not a table's", async () => {
+test("the clock may filter a stream's rows, but not a table's, and not those of a total", async () => {
   const recent = (source: string) => `SELECT COUNT(*) AS n, NOW() AS seen FROM ${source} WHERE FROM_UNIXTIME(ROWTIME) <= NOW()`;
-  expect(await table(recent('orders'), order('a', 1))).toMatchObject({ 1: { N: 1 } });
+  const windowed = `${recent('orders WINDOW TUMBLING (SIZE 1 HOUR)')} GROUP BY customer`.replace('SELECT', 'SELECT customer,');
+  expect(Object.values(await table(windowed, order('a', 1)))).toMatchObject([{ N: 1 }]);
+  expect((await outcome(`${TABLE} ${recent('orders')};`)).error).toContain('tests each row once');
   expect((await outcome(`${TABLE} ${recent('customers')};`)).error).toContain('cannot depend on the present time');
 });
 
