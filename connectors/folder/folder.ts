@@ -26,10 +26,8 @@ interface SeenFile extends InputFile {
 }
 
 const MINIMUM_AGE_MS = 1_000;
+/** A file that ends in the middle of a line is probably an upload that has paused. */
 const MID_LINE_AGE_MS = 60_000;
-/** How many of the moved files are watched for growth, and how often. */
-const WATCHED_FILES = 1_000;
-const WATCH_INTERVAL_MS = 5_000;
 
 /** Matches the names that editors and uploads use until a file is complete. */
 const UNFINISHED = /^[.~]|(?:~|\.(?:tmp|temp|part|partial|filepart|crdownload|swp))$/i;
@@ -50,9 +48,6 @@ export class Folder {
    * copied or from another machine's clock.
    */
   #seen = new Map<string, SeenFile>();
-  /** The newest files that were moved to `finished.path`, by their paths there, as they were when they were read. */
-  readonly #finished = new Map<string, Pick<Stats, 'ino' | 'size'>>();
-  #watchedAtMs = 0;
 
   constructor(context: Context<Config>) {
     const pattern = context.config['input.file.pattern'];
@@ -91,8 +86,7 @@ export class Folder {
       const known = this.#seen.get(name);
       if (known && isSame(known, stats)) seen.set(name, known);
       else {
-        const ageMs =
-          config['file.minimum.age.ms'] ?? ((await endsInMidLine(join(input, name), stats.size)) ? MID_LINE_AGE_MS : MINIMUM_AGE_MS);
+        const ageMs = config['file.minimum.age.ms'] ?? (await defaultAgeOf(join(input, name), stats));
         seen.set(name, { name, stamp, ctimeMs: stats.ctimeMs, readyAtMs: clock.monotonicMs() + ageMs, isComplete: false });
       }
     }
@@ -102,25 +96,6 @@ export class Folder {
     for (const file of due) file.isComplete = !written?.has(join(input, file.name));
     this.beingWritten = due.filter(({ isComplete }) => !isComplete).map(({ name }) => name);
     return [...seen.values()].filter(({ isComplete }) => isComplete);
-  }
-
-  /**
-   * Checks that no file has grown since it was moved. A writer on another machine cannot be seen, and goes on writing to the moved file.
-   * @throws ConnectorError
-   */
-  async checkFinished(): Promise<void> {
-    const nowMs = this.#context.clock.monotonicMs();
-    if (nowMs < this.#watchedAtMs + WATCH_INTERVAL_MS) return;
-    this.#watchedAtMs = nowMs;
-    for (const [path, { ino, size }] of this.#finished) {
-      const now = await lstat(path).catch(ignoreMissing);
-      if (now?.ino !== ino) this.#finished.delete(path);
-      else if (now.size > size)
-        throw new ConnectorError(
-          `${path} has grown since its first ${size} bytes were imported, so its upload had only paused. Drop its remaining records as a ` +
-            'new file, and restart the task. Upload files under a name that ends in .part, and rename them when they are complete.',
-        );
-    }
   }
 
   /** Whether the last {@link ready} saw this file, ready or not. */
@@ -148,24 +123,26 @@ export class Folder {
     return undefined;
   }
 
-  /**
-   * Moves the file to the folder `to` without overwriting another, or deletes it if `to` is undefined. Returns false if it has changed or
-   * is gone.
-   */
-  async remove(arrival: InputFile, to: 'finished.path' | 'error.path' | undefined): Promise<boolean> {
+  /** Moves a file to the folder `to` without overwriting another. Returns undefined if it has changed or is gone. */
+  async move(arrival: InputFile, to: 'finished.path' | 'error.path'): Promise<{ path: string; stats: Stats } | undefined> {
     const { name } = arrival;
     const path = join(await this.#pathOf('input.path'), name);
     const stats = await lstat(path).catch(ignoreMissing);
-    if (stats === undefined || !isSame(arrival, stats)) return false;
-    if (to === undefined) {
-      await unlink(path).catch(ignoreMissing);
-      return true;
-    }
+    if (stats === undefined || !isSame(arrival, stats)) return undefined;
     const fail = (error: unknown) => Promise.reject(fileError(this.#context.config[to] || path, error));
-    const target = await move(path, await this.#pathOf(to), name).catch(fail);
-    if (to === 'finished.path') this.#finished.set(target, stats);
-    if (this.#finished.size > WATCHED_FILES) this.#finished.delete(this.#finished.keys().next().value as string);
-    return true;
+    return { path: await move(path, await this.#pathOf(to), name).catch(fail), stats };
+  }
+
+  /** Deletes a file, and returns it open. The caller must close it. Returns undefined if it has changed or is gone. */
+  async delete(arrival: InputFile): Promise<{ file: FileHandle; stats: Stats } | undefined> {
+    const path = join(await this.#pathOf('input.path'), arrival.name);
+    await using cleanup = new AsyncDisposableStack();
+    const file = cleanup.use(await this.open(arrival));
+    const stats = await lstat(path).catch(ignoreMissing);
+    if (file === undefined || stats === undefined || !isSame(arrival, stats)) return undefined;
+    await unlink(path).catch(ignoreMissing);
+    cleanup.move();
+    return { file, stats };
   }
 
   #pathOf(
@@ -184,6 +161,10 @@ export class Folder {
  */
 export function stampOf(stats: Stats): string | undefined {
   return stats.isFile() && stats.size > 0 ? `${stats.size} ${stats.mtimeMs}` : undefined;
+}
+
+async function defaultAgeOf(path: string, { size }: Stats): Promise<number> {
+  return (await endsInMidLine(path, size)) ? MID_LINE_AGE_MS : MINIMUM_AGE_MS;
 }
 
 function isSame({ stamp, ctimeMs }: InputFile, stats: Stats | undefined): boolean {
@@ -214,6 +195,6 @@ async function move(path: string, folder: string, name: string): Promise<string>
   return target;
 }
 
-function ignoreMissing(error: NodeJS.ErrnoException): undefined {
+export function ignoreMissing(error: NodeJS.ErrnoException): undefined {
   if (error.code !== 'ENOENT') throw error;
 }

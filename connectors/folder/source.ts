@@ -21,6 +21,7 @@ import {
 } from 'flotilla/connect';
 import { formatNames } from '../common/names.ts';
 import { Folder, type InputFile, stampOf } from './folder.ts';
+import { ImportedFiles, isMovedFileOffset } from './imported-files.ts';
 import { describeLayout, hashFile, type ReadOptions, readRecords } from './records.ts';
 import { parseSchema } from './schema.ts';
 import { type Config, configProblems, SETTINGS } from './settings.ts';
@@ -41,6 +42,10 @@ type FileOffset = {
   readonly ctimeMs?: number;
 };
 
+function isFileOffset({ fileName }: Struct, { hash, records }: Struct): boolean {
+  return typeof fileName === 'string' && typeof hash === 'string' && Number.isSafeInteger(records);
+}
+
 /** The most files that are read before the task waits for their records to be stored, and then moves or deletes the files. */
 const FILES_AT_ONCE = 100;
 const spoolDir = (name: string) => `com.github.jcustenborder.kafka.connect.spooldir.SpoolDir${name}SourceConnector`;
@@ -56,19 +61,20 @@ export const folderSource = defineSource({
   // Claims the folder's files, because two connectors that remove the same files would each read only some of them.
   claims: ({ 'cleanup.policy': policy, 'input.path': path, 'input.file.pattern': pattern }) =>
     policy === 'NONE' ? [] : [{ key: 'input.path', what: `the files ${pattern ? `that match ${pattern} ` : ''}in ${join(path, '.')}` }],
-  checkOffset: ({ fileName }, { hash, records }) =>
-    typeof fileName === 'string' && typeof hash === 'string' && Number.isSafeInteger(records)
+  checkOffset: (partition, offset) =>
+    isFileOffset(partition, offset) || isMovedFileOffset(partition, offset)
       ? undefined
       : "The partition needs a `fileName`, and the offset the file's SHA-256 as `hash` and a count of `records`.",
   async *read(context) {
     const { config, sleep } = context;
     try {
-      const task = new FolderTask(context, { config, formats: await fileFormats(), schema: parseSchema(config['value.schema']) });
+      await using imported = new ImportedFiles(context);
+      const task = new FolderTask(context, imported, { config, formats: await fileFormats(), schema: parseSchema(config['value.schema']) });
       await task.folder.check();
       for (; ; await sleep(config['empty.poll.wait.ms'])) {
         const ready = await task.folder.ready();
         for (let at = 0; at < ready.length; at += FILES_AT_ONCE) yield* task.take(ready.slice(at, at + FILES_AT_ONCE));
-        await task.folder.checkFinished();
+        yield* imported.check();
         await task.warnOfUnreadFiles();
       }
     } catch (error) {
@@ -84,6 +90,7 @@ export const folderSource = defineSource({
 class FolderTask {
   readonly folder: Folder;
   readonly #context: SourceContext<Config>;
+  readonly #imported: ImportedFiles;
   readonly #readOptions: ReadOptions;
   readonly #keyFields: readonly string[];
   readonly #keySchemas = new WeakMap<Schema, Schema>();
@@ -93,14 +100,15 @@ class FolderTask {
   readonly #unfinished = new Set<string>();
   #lastRefusal: { readonly name: string; readonly reason: string } | undefined;
 
-  constructor(context: SourceContext<Config>, options: ReadOptions) {
+  constructor(context: SourceContext<Config>, imported: ImportedFiles, options: ReadOptions) {
     const { 'key.schema': keySchema, 'key.fields': keyFields } = context.config;
     this.folder = new Folder(context);
     this.#context = context;
+    this.#imported = imported;
     this.#readOptions = options;
     this.#keyFields = parseSchema(keySchema)?.fields?.map(({ name }) => name) ?? keyFields;
     for (const { partition, offset } of context.offsets())
-      if (offset['stamp'] === undefined) this.#unfinished.add(String(partition['fileName']));
+      if ('fileName' in partition && offset['stamp'] === undefined) this.#unfinished.add(String(partition['fileName']));
   }
 
   async *take(arrivals: readonly InputFile[]): AsyncGenerator<SourceBatch> {
@@ -113,9 +121,22 @@ class FolderTask {
     }
     const done = policy === 'NONE' ? [] : arrivals.filter((arrival) => this.#isDone(arrival));
     if (done.length > 0) yield* this.#untilStored();
-    for (const arrival of done)
-      if (await this.folder.remove(arrival, policy === 'MOVE' ? 'finished.path' : undefined)) yield this.#createBatch(arrival, [], null);
+    for (const arrival of done) yield* policy === 'MOVE' ? this.#move(arrival) : this.#delete(arrival);
     if (failure !== undefined) throw failure;
+  }
+
+  async *#move(arrival: InputFile): AsyncGenerator<SourceBatch> {
+    const moved = await this.folder.move(arrival, 'finished.path');
+    if (moved === undefined) return;
+    const otherOffsets = this.#imported.addMoved(moved.path, moved.stats);
+    yield { ...this.#createBatch(arrival, [], null), otherOffsets };
+  }
+
+  async *#delete(arrival: InputFile): AsyncGenerator<SourceBatch> {
+    const deleted = await this.folder.delete(arrival);
+    if (deleted === undefined) return;
+    await this.#imported.addDeleted(arrival.name, deleted.file, deleted.stats);
+    yield this.#createBatch(arrival, [], null);
   }
 
   /**
@@ -241,7 +262,7 @@ class FolderTask {
     // Wait until the worker has stored the report of the skipped file, and only then move the file. Once the file is gone, a restarted task
     // would not report it.
     yield* this.#untilStored();
-    if (!(await this.folder.remove(arrival, 'error.path'))) return undefined;
+    if (!(await this.folder.move(arrival, 'error.path'))) return undefined;
     this.#lastRefusal = { name: arrival.name, reason: problem.message };
     log.warn('folder.file-refused', { file: arrival.name, reason: problem.message });
     return undefined;

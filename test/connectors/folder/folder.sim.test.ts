@@ -2,6 +2,7 @@ import {
   appendFileSync,
   closeSync,
   existsSync,
+  linkSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -78,7 +79,8 @@ it('a crash in the middle of a file, and one before its cleanup, repeat no row',
     expect([(await values('rows')).length === lines.length, namesIn('')]).toEqual([isWhole, ['a.jsonl']]);
     await connect.crash();
   }
-  await until(async () => expect([namesIn('finished'), await connect.offsets('c')]).toEqual([['a.jsonl'], []]));
+  const watched = [{ partition: { movedFile: expect.stringMatching(/finished.a\.jsonl$/) } }];
+  await until(async () => expect([namesIn('finished'), await connect.offsets('c')]).toMatchObject([['a.jsonl'], watched]));
   await has(lines);
 });
 
@@ -239,11 +241,23 @@ describe('an upload that pauses', () => {
     await has(['{"id":"0"}', ...ROWS]);
   });
 
-  it('unseen fails the task when the moved file grows', async () => {
+  it('unseen fails the task when the deleted file grows', async () => {
     const { input, drop, create, connect, until, namesIn } = await start();
     drop('a.csv', 'id,amount\n1,300\n');
+    // A second name stands in for a writer that the worker cannot see.
+    linkSync(join(input, 'a.csv'), join(input, '.upload'));
+    await create({ ...DEFAULTS, 'cleanup.policy': 'DELETE' });
+    await until(async () => expect(namesIn('')).toEqual(['.upload']));
+    appendFileSync(join(input, '.upload'), '2,1250\n');
+    expect(await connect.failure('c')).toContain('has grown since its first 16 bytes');
+  });
+
+  it('unseen fails the task when the moved file grows, also after a crash', async () => {
+    const { input, drop, create, connect, until } = await start();
+    drop('a.csv', 'id,amount\n1,300\n');
     await create(DEFAULTS);
-    await until(async () => expect(namesIn('finished')).toEqual(['a.csv']));
+    await until(async () => expect(JSON.stringify(await connect.offsets('c'))).toContain('movedFile'));
+    await connect.crash();
     appendFileSync(join(input, 'finished', 'a.csv'), '2,1250\n');
     expect(await connect.failure('c')).toContain('has grown since its first 16 bytes');
   });
