@@ -50,7 +50,7 @@ export class QueueReader {
     const [message] = run;
     const partition = this.#partition;
     const returns = message.fields.redelivered ? Number(message.properties.headers?.['x-delivery-count']) || 0 : 0;
-    const record = { ...recordOf(config['kafka.topic'], message), hint: returns > 0 ? HINT : undefined };
+    const record = { ...recordOf(config, message), hint: returns > 0 ? HINT : undefined };
     if (returns < SUSPICIOUS_RETURNS) yield* this.#store({ records: [record] });
     else {
       const unstored = digestOf(message);
@@ -71,8 +71,8 @@ export class QueueReader {
   }
 
   #batchOf(run: DeliveryRun): SourceBatch {
-    const topic = this.#context.config['kafka.topic'];
-    return { records: run.map((message) => recordOf(topic, message)), onStored: this.#consumers.acknowledgementOf(run) };
+    const { config } = this.#context;
+    return { records: run.map((message) => recordOf(config, message)), onStored: this.#consumers.acknowledgementOf(run) };
   }
 
   /** Yields a batch, and waits until it is stored, so that a later record cannot abort its transaction. */

@@ -1,7 +1,8 @@
 /** Turns a message into a record. */
 import { createHash } from 'node:crypto';
 import type { ConsumeMessage } from 'amqplib';
-import { Decimal, type Header, type Schema, type SourceRecord, type Value } from 'flotilla/connect';
+import { ConnectorError, Decimal, type Header, type Schema, type SourceRecord, type Value } from 'flotilla/connect';
+import type { SourceConfig } from './settings.ts';
 
 const STRING: Schema = { type: 'string', optional: true };
 const BYTES: Schema = { type: 'bytes' };
@@ -19,7 +20,8 @@ export function digestOf({ content, properties: { messageId, correlationId, time
   return createHash('sha256').update(identity).update(content).digest('hex').slice(0, 32);
 }
 
-export function recordOf(topic: string, { content, fields, properties }: ConsumeMessage): SourceRecord {
+/** @throws ConnectorError if the library may have rounded a header */
+export function recordOf(config: SourceConfig, { content, fields, properties }: ConsumeMessage): SourceRecord {
   const headers: Header[] = [
     { key: 'rabbitmq.exchange', value: fields.exchange },
     { key: 'rabbitmq.routing.key', value: fields.routingKey },
@@ -29,8 +31,29 @@ export function recordOf(topic: string, { content, fields, properties }: Consume
     const value = properties[name as keyof typeof properties];
     if (value !== undefined) headers.push({ key, value });
   }
-  for (const [key, value] of Object.entries(properties.headers ?? {})) headers.push({ key, value: fieldValue(value, 0) });
-  return { topic, keySchema: STRING, key: properties.correlationId ?? null, valueSchema: BYTES, value: content, headers };
+  for (const [key, field] of Object.entries(properties.headers ?? {})) {
+    const value = fieldValue(field, 0);
+    if (mayBeRounded(value) && !config['rabbitmq.round.headers'])
+      throw new ConnectorError(
+        `The header ${key} of a message has an integer beyond 2^53, which cannot be read exactly. Publish it as a string. ` +
+          'To go on with rounded numbers, set rabbitmq.round.headers=true.',
+      );
+    headers.push({ key, value });
+  }
+  return {
+    topic: config['kafka.topic'],
+    keySchema: STRING,
+    key: properties.correlationId ?? null,
+    valueSchema: BYTES,
+    value: content,
+    headers,
+  };
+}
+
+/** The library reads a 64-bit integer as a number, and does not say whether a number was one. */
+function mayBeRounded(value: Value): boolean {
+  if (Array.isArray(value) || value instanceof Map) return [...value.values()].some(mayBeRounded);
+  return typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER && Math.abs(value) <= 2 ** 64;
 }
 
 /** Converts a header's value. The library marks AMQP types that JavaScript lacks with a member `!`. */

@@ -46,6 +46,11 @@ export const SOURCE = {
     max: 65_535,
     doc: 'The most messages of a queue that a task holds before they are stored. 0 stands for the default.',
   },
+  'rabbitmq.round.headers': {
+    type: 'boolean',
+    default: false,
+    doc: 'Whether an integer beyond 2^53 in a header is rounded. Otherwise it fails the task.',
+  },
   'rabbitmq.prefetch.global': { type: 'ignored', doc: 'The count is for each queue, because quorum queues allow no other.' },
   ...SHARED,
 } as const satisfies Settings;

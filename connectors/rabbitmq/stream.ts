@@ -79,7 +79,7 @@ export class StreamReader {
     if (gap !== undefined) await this.#checkRetained(gap);
     const last = run.at(-1) ?? run[0];
     yield {
-      records: run.map((message) => recordOf(this.#context.config['kafka.topic'], message)),
+      records: run.map((message) => recordOf(this.#context.config, message)),
       partition: this.#partition,
       offset: { offset: offsetOf(last), digest: digestOf(last) },
       onStored: this.#consumers.acknowledgementOf(run),
