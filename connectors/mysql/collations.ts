@@ -3,7 +3,7 @@
  * the old rows too.
  */
 import type { NativeText } from 'flotilla/connect';
-import { type Connection, literal } from './connection.ts';
+import { type Connection, literal, qualified } from './connection.ts';
 import type { Column, TableName } from './ddl/index.ts';
 
 /** Each text column's collation, by the column's name in lower case. */
@@ -11,13 +11,25 @@ export type Collations = ReadonlyMap<string, string>;
 
 const NATIVE_TYPES: Partial<Record<Column['type'], string>> = { uuid: 'mariadb-uuid', inet4: 'inet', inet6: 'inet', decimal: 'numeric' };
 
-/** Returns no collations if the table is gone. */
-export async function fetchCollations(sql: Connection, { database, name }: TableName): Promise<Collations> {
-  const columns = await sql.query(
-    `SELECT COLUMN_NAME, COLLATION_NAME FROM information_schema.COLUMNS
-     WHERE TABLE_SCHEMA = ${literal(database)} AND TABLE_NAME = ${literal(name)} AND COLLATION_NAME IS NOT NULL`,
-  );
-  return new Map(columns.map(([column = '', collation = '']) => [column.toLowerCase(), collation]));
+/** Fetches the collations that a table's records name, and remembers them until the task ends. */
+export class KnownCollations {
+  readonly #byTable = new Map<string, Collations>();
+
+  /** Returns the result of the table's last {@link fetch}, if there was one. */
+  lastOf(table: TableName): Collations | undefined {
+    return this.#byTable.get(qualified(table));
+  }
+
+  /** Returns no collations if the table is gone. */
+  async fetch(sql: Connection, table: TableName): Promise<Collations> {
+    const columns = await sql.query(
+      `SELECT COLUMN_NAME, COLLATION_NAME FROM information_schema.COLUMNS
+       WHERE TABLE_SCHEMA = ${literal(table.database)} AND TABLE_NAME = ${literal(table.name)} AND COLLATION_NAME IS NOT NULL`,
+    );
+    const collations = new Map(columns.map(([column = '', collation = '']) => [column.toLowerCase(), collation]));
+    this.#byTable.set(qualified(table), collations);
+    return collations;
+  }
 }
 
 export function nativeTextOf({ name, type, declaredType, charset }: Column, collations: Collations): NativeText {

@@ -6,7 +6,6 @@ import type { BinlogPosition } from './binlog/dump.ts';
 import { type Event, formatPosition, HEADER_BYTES } from './binlog/event.ts';
 import { parseStoredColumns, parseTableName, type StoredColumn, tableIdOf } from './binlog/table-map.ts';
 import type { Catalog } from './catalog.ts';
-import { fetchCollations } from './collations.ts';
 import { binlogColumns, type Column, type Table, type TableName } from './ddl/index.ts';
 import { dottedName } from './filters.ts';
 import { fetchDefinitionAt } from './lookahead.ts';
@@ -95,7 +94,7 @@ export class Relations {
     const known = this.#tables.get(definition);
     if (known !== undefined) return known;
     const hasTexts = definition.columns.some(({ charset }) => charset !== undefined);
-    const collations = hasTexts ? await this.#session.withConnection((sql) => fetchCollations(sql, definition)) : undefined;
+    const collations = hasTexts ? await this.#session.withConnection((sql) => this.#session.collations.fetch(sql, definition)) : undefined;
     const table = new CapturedTable(definition, this.#session, collations);
     this.#tables.set(definition, table);
     return table;

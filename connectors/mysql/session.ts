@@ -6,6 +6,7 @@ import type { TopicNames } from '../common/debezium/topic-names.ts';
 import { decompressEvents } from './binlog/compression.ts';
 import { type BinlogPosition, type BinlogSource, dumpBinlog } from './binlog/dump.ts';
 import type { Event } from './binlog/event.ts';
+import { KnownCollations } from './collations.ts';
 import type { Config } from './config.ts';
 import { Connection } from './connection.ts';
 import { Events } from './events.ts';
@@ -27,6 +28,7 @@ export class Session implements BinlogSource {
   readonly events: Events;
   readonly topics: TopicNames;
   readonly charsets: Charsets;
+  readonly collations = new KnownCollations();
   /** The Connect source partition under which the binlog position is stored. */
   readonly partition: Struct;
   readonly #confirmed = new WeakSet<Connection>();

@@ -6,7 +6,6 @@ import { assert } from '../common/assert.ts';
 import { repeatsOf, SnapshotMarks } from '../common/debezium/marks.ts';
 import { timeOf } from '../common/debezium/records.ts';
 import type { Catalog } from './catalog.ts';
-import { fetchCollations } from './collations.ts';
 import { bytesOf, errnoOf, qualified, quoted } from './connection.ts';
 import { type StatementChange, type TableName, tableChanges } from './ddl/index.ts';
 import { describeTable, MISSING } from './describe.ts';
@@ -55,7 +54,7 @@ export async function* readSnapshot(session: Session, catalog: Catalog, view: Sn
   // Rolling back to this savepoint after each table releases its metadata lock, but keeps the transaction's snapshot.
   await view.reader.query('SAVEPOINT unlocked');
   for (const definition of tables) {
-    const table = new CapturedTable(definition, session, await fetchCollations(view.reader, definition));
+    const table = new CapturedTable(definition, session, await session.collations.fetch(view.reader, definition));
     assert(view.definitions.table(definition) === definition, `The definition of ${table.name} does not hold at the snapshot's position.`);
     await lockDefinition(session, view, table);
     try {

@@ -8,7 +8,7 @@ import type { Catalog } from './catalog.ts';
 import { qualified, quoted } from './connection.ts';
 import { applyStatement, type Statement, type StatementChange, type TableName, tableChanges } from './ddl/index.ts';
 import type { ChangeOrigin } from './events.ts';
-import { dottedName, isBuiltIn } from './filters.ts';
+import { dottedName, isBuiltIn, recordKeyOf } from './filters.ts';
 import { problemsOf, showTableFindings, tableFindings } from './findings.ts';
 import { GAPS, reportGap } from './gaps.ts';
 import type { Snapshots } from './incremental/snapshots.ts';
@@ -55,6 +55,7 @@ export class Statements {
       else if (change.kind === 'unlogged-rows') this.#countGap(change.name, `Rows came or went by ${change.cause}, which logs none.`);
       else if (change.kind === 'drop' && !change.wasMissing) this.#countGap(change.name, 'A table was dropped, which gives no deletes.');
       else if (change.kind === 'rename') this.#checkRename(change);
+      else if (change.kind === 'alter') await this.#checkCollations(change);
     }
     await this.#checkTables(changes);
     if (session.config['include.schema.changes']) for (const change of changes) this.#announce(records, statement, change, changes, origin);
@@ -103,6 +104,21 @@ export class Statements {
       return reportGap(this.#session, this.#snapshots.stale, GAPS.columns, { event, tables: [name], detail: definition });
     const table = await this.#relations.captured(definition);
     events.addTruncate(records, table, events.source(definition.database, definition.name, origin));
+  }
+
+  /** Resyncs a table whose texts have a new collation, because views learn it from the records. They read only tables with a key. */
+  async #checkCollations({ previous, table, details }: StatementChange & { kind: 'alter' }): Promise<void> {
+    const session = this.#session;
+    const { filters, collations } = session;
+    const redefined = details.redefinedColumns.map((name) => name.toLowerCase());
+    const texts = previous.columns.flatMap(({ name, charset }) => (charset === undefined ? [] : name.toLowerCase()));
+    const suspects = texts.filter((name) => redefined.includes(name));
+    if (suspects.length === 0 || !filters.captures(table) || recordKeyOf(filters, table).length === 0) return;
+    const before = collations.lastOf(table);
+    if (before === undefined) return this.#snapshots.stale.markWritten([table], 'One of its texts may have a new collation.');
+    const after = await session.withConnection((sql) => collations.fetch(sql, table));
+    const changed = suspects.find((name) => before.has(name) && before.get(name) !== after.get(name));
+    if (changed !== undefined) this.#snapshots.stale.mark(table, `Its column ${changed} has a new collation.`);
   }
 
   #checkRename({ name, from }: StatementChange & { kind: 'rename' }): void {

@@ -21,8 +21,8 @@ export interface AlterDetails {
   removedColumns: string[];
   /** The names that renamed columns got. */
   newNames: string[];
-  /** Whether a column was defined anew, as by MODIFY or CONVERT TO. Definitions have neither collations nor generating expressions. */
-  redefinesColumns: boolean;
+  /** The old names of the columns that MODIFY, CHANGE or CONVERT TO defined anew. Definitions lack collations and generating expressions. */
+  redefinedColumns: string[];
   /** The words that begin a clause which is not known to keep all rows. */
   doubtfulClause?: string;
 }

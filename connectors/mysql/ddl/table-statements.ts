@@ -56,12 +56,15 @@ function applyEdit(
 ): void {
   const apply = (previous: Table) => {
     const edit = read(previous);
-    return { table: editTable(previous, edit, effects.definitions.database(name.database), reader.dialect), details: detailsOf(edit) };
+    return {
+      table: editTable(previous, edit, effects.definitions.database(name.database), reader.dialect),
+      details: detailsOf(edit, previous),
+    };
   };
   effects.alter(name, apply, to);
 }
 
-function detailsOf({ columns, droppedColumns, adjustments, convertTo, doubtfulClause }: TableEdit): AlterDetails {
+function detailsOf({ columns, droppedColumns, adjustments, convertTo, doubtfulClause }: TableEdit, previous: Table): AlterDetails {
   const renames = [
     ...columns.map(({ replaces, clause }) => [replaces, clause.name]),
     ...adjustments.map(({ name, newName }) => [name, newName]),
@@ -69,7 +72,8 @@ function detailsOf({ columns, droppedColumns, adjustments, convertTo, doubtfulCl
   return {
     removedColumns: [...droppedColumns, ...renames.map(({ from }) => from)],
     newNames: renames.map(({ to }) => to),
-    redefinesColumns: convertTo !== undefined || columns.some(({ replaces }) => replaces !== undefined),
+    redefinedColumns:
+      convertTo === undefined ? columns.flatMap(({ replaces }) => replaces ?? []) : previous.columns.map(({ name }) => name),
     ...(doubtfulClause !== undefined && { doubtfulClause }),
   };
 }

@@ -17,7 +17,7 @@ import {
 } from '../../common/debezium/incremental/reader.ts';
 import { warnOfDoubling } from '../../common/debezium/topic-contents.ts';
 import type { BinlogPosition } from '../binlog/dump.ts';
-import { type Collations, fetchCollations } from '../collations.ts';
+import type { Collations } from '../collations.ts';
 import { type Connection, errnoOf, literal, qualified, quoted, type RawRow } from '../connection.ts';
 import { type Column, keyColumns, type Table } from '../ddl/index.ts';
 import { describeTable, MISSING, type TableDescription } from '../describe.ts';
@@ -120,7 +120,7 @@ export class ChunkReader implements TableReader<Cell, StreamedChange> {
     session.assertConfirmed(sql);
     await sql.query(SESSION);
     await sql.query('SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ');
-    return new ChunkReader(parts, await fetchCollations(sql, current.table));
+    return new ChunkReader(parts, await session.collations.fetch(sql, current.table));
   }
 
   async read(cursor: KeyCursor | undefined, limit: number): Promise<Chunk<Cell> | string> {

@@ -76,7 +76,7 @@ function tableCause({ previous, table, details }: Alter): string | undefined {
   const generated = table.columns.filter((column) => column.generated !== undefined);
   // An ALTER that copies the table computes stored columns again, and reads a TIMESTAMP in the time zone of its own session.
   const dependsOnZone = generated.some((column) => column.generated === 'stored') && table.columns.some(({ type }) => type === 'timestamp');
-  if (dependsOnZone || (generated.length > 0 && details.redefinesColumns)) return 'Its generated columns may have other values.';
+  if (dependsOnZone || (generated.length > 0 && details.redefinedColumns.length > 0)) return 'Its generated columns may have other values.';
   return undefined;
 }
 

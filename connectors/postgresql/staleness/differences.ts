@@ -74,11 +74,14 @@ function findColumnDifference(stored: TableFingerprint, current: CurrentTable, h
   return filled && `Its column ${filled.name} was added, and the records of earlier rows lack its value.`;
 }
 
-function compareColumn(stored: ColumnFingerprint, now: ColumnFingerprint, { members }: CurrentTable): string | undefined {
+function compareColumn(stored: ColumnFingerprint, now: ColumnFingerprint, { members, fingerprint }: CurrentTable): string | undefined {
   const { name, definition } = stored;
   if (stored.isExcluded !== now.isExcluded) return `Its column ${name} has joined or left the column lists.`;
   if (stored.isExcluded) return undefined;
   if (stored.type !== now.type) return columnRetyped(name);
+  // Views learn a collation from the records, and they read only tables with a key.
+  const isRecollated = stored.collation !== undefined && stored.collation !== now.collation;
+  if (isRecollated && fingerprint.key.length > 0) return `Its column ${name} has a new collation.`;
   if (definition === undefined) return undefined;
   return digestMembers(members.get(name) ?? [], definition.newestLabel).digest === definition.digest ? undefined : typeRedefined(name);
 }

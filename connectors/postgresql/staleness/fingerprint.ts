@@ -7,6 +7,8 @@ export type ColumnFingerprint = {
   readonly type: string;
   /** Set if the column's type contains an enum or a composite type, whose definition decides the text of the values. */
   readonly definition?: DefinitionDigest;
+  /** The OID of its collation, which the records' schema names. Unset if it has none, or if only the stream has shown the column. */
+  readonly collation?: number;
   /** Set if the column lists leave it out of the records. */
   readonly isExcluded?: true;
   /** Set if the stream may lack the column, because it is generated or the publication leaves it out. */

@@ -36,6 +36,8 @@ interface AttributeRow {
   readonly name: string;
   readonly type: number;
   readonly modifier: number;
+  /** The OID of its collation, or 0. */
+  readonly collation: number;
   readonly isGenerated: boolean;
   readonly isRequired: boolean;
   /** A digest of the default or the generation expression. */
@@ -74,7 +76,7 @@ const PARTS = `
     (SELECT count(*)::int ${COLUMNS} AND a.attisdropped) AS "droppedColumns",
     ARRAY(SELECT a.attname::text ${COLUMNS} AND a.atthasmissing) AS filled,
     (SELECT json_agg(json_build_object('name', a.attname, 'type', a.atttypid::bigint, 'modifier', a.atttypmod,
-        'isGenerated', a.attgenerated <> '', 'isRequired', a.attnotnull, 'isIdentity', a.attidentity <> '',
+        'collation', a.attcollation::bigint, 'isGenerated', a.attgenerated <> '', 'isRequired', a.attnotnull, 'isIdentity', a.attidentity <> '',
         'expression', (SELECT md5(adbin::text) FROM pg_attrdef WHERE adrelid = c.oid AND adnum = a.attnum)) ORDER BY a.attnum)
       ${COLUMNS} AND NOT a.attisdropped AND isTop) AS attributes,
     CASE WHEN isTop THEN (${keyQuery('c.oid')}) END AS key
@@ -120,11 +122,12 @@ function describeCurrent(shared: SharedFacts, table: ListedTable, own: PartRow, 
   const route = routeOf(publication, table);
   const chosenKey = database.filters.key(table, names);
   const key = chosenKey.length > 0 ? chosenKey : (own.key ?? []);
-  const columns = attributes.map(({ name, type, modifier, isGenerated }): ColumnFingerprint => {
+  const columns = attributes.map(({ name, type, modifier, collation, isGenerated }): ColumnFingerprint => {
     const definition = members.get(type);
     return {
       name,
       type: typeFingerprint(type, modifier),
+      ...(collation !== 0 && { collation }),
       ...(definition && { definition: digestMembers(definition) }),
       ...(!database.filters.column(table, name) && { isExcluded: true }),
       ...((isGenerated || route?.entry?.omitted?.includes(name)) && { mayBeUnsent: true }),

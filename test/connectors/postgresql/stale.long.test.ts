@@ -26,6 +26,7 @@ type Case = readonly [kind: string, create: (name: string) => string, statements
 
 const STALE: readonly Case[] = [
   ['a new type', withType, 'ALTER TABLE $ ALTER n TYPE text'],
+  ['a new collation', withType, 'ALTER TABLE $ ALTER note TYPE varchar(5) COLLATE "POSIX"'],
   ['a rewrite to the same type', withType, 'ALTER TABLE $ ALTER id TYPE int USING id + 2'],
   ['a rewrite and VACUUM FULL', withType, 'ALTER TABLE $ ALTER n TYPE int USING n + 1 \n VACUUM FULL $'],
   ['a column with a default', withType, 'ALTER TABLE $ ADD c int DEFAULT 7'],

@@ -37,4 +37,20 @@ describe.each(KINDS)('with %s', (kind) => {
     await stale({});
     for (const name of [...Object.keys(RIGHT), 'question']) expect(await changes(name), name).toHaveLength(1);
   });
+
+  it('a new collation resyncs its table, also if the connector was stopped', async () => {
+    const create = (name: string) =>
+      `CREATE TABLE ${name} (id int PRIMARY KEY, n int, c varchar(9)); INSERT INTO ${name} VALUES (1, 1, 'de');`;
+    const { start, stop, resume, sql, changes, stale } = await setUp(server(), ['longer', 'running', 'stopped'].map(create).join(''));
+    await start();
+    await sql('ALTER TABLE longer MODIFY c varchar(20); ALTER TABLE running MODIFY c varchar(9) COLLATE utf8mb4_bin');
+    await changes('running', 2);
+    await stale({});
+    await stop();
+    await sql('ALTER TABLE longer MODIFY n bigint; ALTER TABLE stopped CONVERT TO CHARACTER SET utf8mb4 COLLATE utf8mb4_bin');
+    await resume();
+    await changes('stopped', 2);
+    await stale({});
+    expect(await changes('longer')).toHaveLength(1);
+  });
 });
