@@ -10,8 +10,9 @@ import type { Catalog, PersistentQuery } from '../catalog/catalog.ts';
 import { SqlError } from '../errors.ts';
 import { sourcesOf } from '../plan/steps.ts';
 import type { StatementContext } from '../statements/context.ts';
-import { rebuildView } from '../statements/create-view.ts';
+import { rebuildView, replanView } from '../statements/create-view.ts';
 import { findInputChanges, missingColumnText } from '../statements/input-changes.ts';
+import type { InputFlaw } from '../statements/input-flaws.ts';
 import type { SchemaListener } from '../topology/records.ts';
 import type { EngineCall } from './calls.ts';
 import { CapturedEnds } from './captured-ends.ts';
@@ -30,9 +31,12 @@ const IDLE_MS = 60_000;
 /** The time for which a check waits, so that it sees more than the first of many new records. */
 const SETTLE_MS = 200;
 const NEW_QUERY_ADVICE = 'Drop its result, and create it again.';
+const REBUILD_ADVICE = 'The view continues when its replacement is built. SHOW MATERIALIZED VIEWS lists that.';
 
 /** Watches the inputs of one revision of a query, through all its attempts. */
 export class InputWatch implements SchemaListener {
+  /** The flaws that the last check has found, unless the view mends them by itself. */
+  flaws: readonly InputFlaw[] = [];
   readonly #parts: InputWatchDependencies;
   readonly #query: PersistentQuery;
   readonly #wakeup: Wakeup;
@@ -115,13 +119,29 @@ export class InputWatch implements SchemaListener {
     const changes = await findInputChanges(this.#query, context);
     const problem = changes.find((change) => change.problem !== undefined)?.problem;
     const mayRebuild = plan.view !== undefined && (changes.length > 0 || this.#hasSeenField);
-    const advice = mayRebuild ? await this.#rebuild(context) : NEW_QUERY_ADVICE;
-    if (problem !== undefined) throw new FlotillaError('QUERY_FAILED', `${problem} ${advice}`);
+    const refusal = mayRebuild ? await this.#rebuild(context) : undefined;
+    if (problem !== undefined) {
+      const advice = mayRebuild ? REBUILD_ADVICE : NEW_QUERY_ADVICE;
+      throw new FlotillaError('QUERY_FAILED', `${problem} ${refusal === undefined ? advice : refusalText(refusal)}`);
+    }
+    const flaws = changes.flatMap(({ flaw }) => flaw ?? []);
+    const comparison = flaws.find(({ kind }) => kind === 'comparison');
+    if (comparison !== undefined && refusal !== undefined) await this.#requirePlan(comparison, context);
+    this.flaws = mayRebuild && refusal === undefined ? [] : flaws;
     this.#checkedEnds = ends;
   }
 
-  /** Starts a replacement, unless the view has one or needs none. Returns a sentence that says how the view goes on. */
-  async #rebuild(context: StatementContext): Promise<string> {
+  /** Stops a view whose statement is refused now. One that only lacks its history goes on, and health reports its flaw. */
+  async #requirePlan(flaw: InputFlaw, context: StatementContext): Promise<void> {
+    try {
+      await replanView(this.#query, context);
+    } catch (error) {
+      throw error instanceof SqlError ? new FlotillaError('QUERY_FAILED', `${flaw.text} ${refusalText(error)}`) : error;
+    }
+  }
+
+  /** Starts a replacement, unless the view has one or needs none. Returns the error if it is refused. */
+  async #rebuild(context: StatementContext): Promise<SqlError | undefined> {
     const { site, catalogLog } = this.#parts;
     const { id, target } = this.#query;
     const draft = async (catalog: Catalog) => {
@@ -134,10 +154,10 @@ export class InputWatch implements SchemaListener {
     try {
       const { queryId } = await catalogLog.change(draft, context.signal);
       if (queryId !== undefined) site.log.info('sql.view-rebuilding', { query: queryId, view: target });
-      return 'The view continues when its replacement is built. SHOW MATERIALIZED VIEWS lists that.';
+      return undefined;
     } catch (error) {
       if (!(error instanceof SqlError)) throw error;
-      return `The view cannot be built again by itself: ${error.message} Change it with CREATE OR REPLACE MATERIALIZED VIEW.`;
+      return error;
     }
   }
 
@@ -145,4 +165,8 @@ export class InputWatch implements SchemaListener {
     const replacement = catalog.replacementOf(this.#query.target);
     return replacement?.id === this.#query.id ? undefined : replacement;
   }
+}
+
+function refusalText({ message }: SqlError): string {
+  return `The view cannot be built again by itself: ${message} Change it with CREATE OR REPLACE MATERIALIZED VIEW.`;
 }

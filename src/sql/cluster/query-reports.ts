@@ -2,9 +2,10 @@
  * Stores what health reports should show about a persistent query: what it notices in topics whose columns were inferred, such as new
  * fields, and whether it should be rebuilt.
  */
-import { type IncidentEntry, incidentKey, type RebuildAdvice } from '../../contracts/incidents.ts';
+import { type IncidentEntry, incidentKey } from '../../contracts/incidents.ts';
 import type { PersistentQuery } from '../catalog/catalog.ts';
 import { FieldNotes } from '../guess/notes.ts';
+import type { InputFlaw } from '../statements/input-flaws.ts';
 import { rebuildAdviceOf } from '../statements/rebuild.ts';
 import type { EngineContext } from './options.ts';
 
@@ -13,20 +14,18 @@ export class QueryReports {
   readonly notes = new FieldNotes();
   readonly #site: EngineContext;
   readonly #query: PersistentQuery;
-  readonly #rebuild: RebuildAdvice | undefined;
   #written = 0;
 
   constructor(site: EngineContext, query: PersistentQuery) {
     this.#site = site;
     this.#query = query;
-    this.#rebuild = rebuildAdviceOf(query);
   }
 
   /** Writes the notes if they have grown. It never rejects: after a failed write, the next call tries again. */
-  async flush(): Promise<void> {
+  async flush(flaws: readonly InputFlaw[]): Promise<void> {
     const { application, revision } = this.#query;
     const { seen, omitted, hasTruncatedTime } = this.notes;
-    const rebuild = this.#rebuild;
+    const rebuild = rebuildAdviceOf(this.#query, flaws);
     const count = seen.length + omitted.length + Number(hasTruncatedTime) + Number(rebuild !== undefined);
     if (count === this.#written) return;
     const edits = new Map<string, IncidentEntry>();

@@ -125,7 +125,7 @@ export class Runner {
       await pause(environment, withJitter(waitMs, environment.uint32() / 2 ** 32), signal);
     }
     void this.#failures.recovered(this.query);
-    await this.#reports.flush();
+    await this.#reports.flush(this.#inputs.flaws);
   }
 
   #report(error: unknown): void {
@@ -201,7 +201,7 @@ export class Runner {
     for (let wasRestoring = false; ; wasRestoring = isRestoring()) {
       await pause(environment, RECOVERY_MS, signal);
       if (signal.aborted) return;
-      await this.#reports.flush();
+      await this.#reports.flush(this.#inputs.flaws);
       if (wasRestoring || isRestoring()) continue;
       this.#failuresInRow = 0;
       this.#hasRetriedForInputs = false;

@@ -18,7 +18,7 @@ const COMPARING =
 const SEARCHING = /^(?:REGEXP_\w+|STRPOS|POSITION|INSTR|STARTS_WITH)$/;
 
 /** Returns how a text, or the texts in an array, compare. */
-function innerNativeOf(type: SqlType): NativeText | undefined {
+export function innerNativeOf(type: SqlType): NativeText | undefined {
   return type.kind === 'ARRAY' ? innerNativeOf(type.element) : nativeOf(type);
 }
 

@@ -79,15 +79,21 @@ function keepView(query: PersistentQuery, changed: PersistentQuery | undefined, 
   return { edits: changes, commandId: commandIdOf('TABLE', target, 'create'), queryId: id, message: sentences.join(' ') };
 }
 
-/**
- * Plans a view's statement again, as its inputs are now. Returns the change that starts the replacement, or undefined if the plan is the
- * same. It never accepts a loss of history, even if the statement once did.
- * @throws SqlError
- */
-export async function rebuildView(query: PersistentQuery, context: StatementContext): Promise<CatalogChange | undefined> {
+/** Plans a view's statement again, as its inputs are now, and without FORCE. @throws SqlError */
+export async function replanView(query: PersistentQuery, context: StatementContext) {
   const stored = parseStatement(query.statement) as CreateView;
   const statement = { ...stored, properties: stored.properties.filter(({ name }) => name.toUpperCase() !== 'FORCE') };
   const prepared = keepingErrorHandling(await prepareView(statement, context, 'write'), query);
+  return { statement, prepared };
+}
+
+/**
+ * Returns the change that starts a view's replacement by a new plan of its statement, or undefined if the plan is the same. It never accepts
+ * a loss of history, even if the statement once did.
+ * @throws SqlError
+ */
+export async function rebuildView(query: PersistentQuery, context: StatementContext): Promise<CatalogChange | undefined> {
+  const { statement, prepared } = await replanView(query, context);
   if (isSameReading(query.plan, prepared.plan)) return undefined;
   if (await hasRecreatedInput(query, context)) throw new SqlError('One of its topics was created again.');
   const topics = new Set(sourcesOf(query.plan.root).map(({ topic }) => topic));

@@ -8,12 +8,14 @@ import type { Plan, SourceStep } from '../plan/steps.ts';
 import { nameText } from '../syntax/names.ts';
 import type { StatementContext } from './context.ts';
 import { columnTextOf, neededColumnsOf, sourceStepsOf } from './definitions.ts';
+import { findComparisonFlaw, findDecimalFlaw, type InputFlaw } from './input-flaws.ts';
 import { findMisfit, keepsKey } from './view-rules.ts';
 
 /** A change of an input, after which the query's statement may give another plan. */
 export interface InputChange {
   /** A sentence that says why the stored plan would give wrong rows. Undefined if that plan can continue. */
   readonly problem: string | undefined;
+  readonly flaw?: InputFlaw | undefined;
 }
 
 const HARMLESS: InputChange = { problem: undefined };
@@ -33,15 +35,20 @@ function findViewChange(step: SourceStep, plan: Plan, target: string, { catalog 
   const current = catalog.sources.get(step.source.name);
   if (current === undefined || isSameShape(step.source, current)) return undefined;
   const misfit = findMisfit(step, current, plan);
-  return misfit === undefined ? HARMLESS : { problem: `${current.name} was replaced. ${nameText(target)} ${misfit}.` };
+  if (misfit !== undefined) return { problem: `${current.name} was replaced. ${nameText(target)} ${misfit}.` };
+  return { problem: undefined, flaw: findComparisonFlaw(step, current, plan) };
 }
 
 async function findTopicChange(step: SourceStep, plan: Plan, context: StatementContext): Promise<InputChange | undefined> {
   const { source } = step;
-  const { topic, guess, capture } = source;
-  if (guess === undefined || !(capture?.hasSchema || guess.wasEmpty || guess.refusesChangeEvents)) return undefined;
-  const { captured, isEmpty } = await GuessedTopic.open(topic, NO_USAGE, context, { prefersRows: true });
+  const { topic, guess, capture, value } = source;
+  const ignoresSchemas = capture === undefined && value.format.hasEnvelope && !value.format.usesSchemas;
+  if (guess === undefined || !(capture?.hasSchema || ignoresSchemas || guess.wasEmpty || guess.refusesChangeEvents)) return undefined;
+  const guessed = await GuessedTopic.open(topic, NO_USAGE, context, { prefersRows: true });
+  const { captured, isEmpty } = guessed;
   if (isEmpty) return undefined;
+  const flaw = ignoresSchemas ? findDecimalFlaw(step, guessed.source(source.name), guess) : undefined;
+  if (flaw !== undefined) return { problem: undefined, flaw };
   if (captured !== undefined && guess.refusesChangeEvents)
     return { problem: `The topic ${topic} was empty when the query was created, and has turned out to hold change events.` };
   if (capture === undefined) return guess.wasEmpty ? HARMLESS : undefined;
@@ -52,7 +59,8 @@ async function findTopicChange(step: SourceStep, plan: Plan, context: StatementC
   if (missing !== undefined) return { problem: missingColumnText(topic, missing) };
   // Only a view relies on the key's columns. Other queries identify a row by the whole key.
   const hasLostKey = plan.view !== undefined && !keepsKey(source, captured.source);
-  return hasLostKey ? { problem: `The table of ${topic} has another primary key than when the view was created.` } : HARMLESS;
+  if (hasLostKey) return { problem: `The table of ${topic} has another primary key than when the view was created.` };
+  return { problem: undefined, flaw: findComparisonFlaw(step, captured.source, plan) };
 }
 
 function isSameShape(one: Source, other: Source): boolean {

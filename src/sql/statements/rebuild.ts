@@ -10,23 +10,29 @@ import { dialectOfPlan, kindOf, type Plan, type Step, sourcesOf, stepsOf } from 
 import { timeFlawsOf } from '../plan/time-flaws.ts';
 import { tokensOf } from '../syntax/lexer.ts';
 import { nameText } from '../syntax/names.ts';
+import type { InputFlaw } from './input-flaws.ts';
 import { DIALECT, namedDialect, OFFSET_RESET, type Settings } from './settings.ts';
 
 /** The first version of plans that read a declared stream from its beginning. */
 const READS_EXISTING_VERSION = 5;
+/** A view gets advice only if it could not replace itself. */
+const VIEW_STEPS = 'Run its statement again as CREATE OR REPLACE MATERIALIZED VIEW, and add WITH (FORCE = TRUE) if history is lacking.';
+const COLLATE_EDIT = 'Put EXPLAIN before it, and add COLLATE where that asks for it.';
 
 /** Returns undefined if the query's rules are right, or are those that its author asked for. */
-export function rebuildAdviceOf(query: PersistentQuery): RebuildAdvice | undefined {
-  const flaws = flawsOf(query);
+export function rebuildAdviceOf(query: PersistentQuery, inputFlaws: readonly InputFlaw[] = []): RebuildAdvice | undefined {
+  const flaws = [...flawsOf(query), ...inputFlaws.map(({ text }) => text)];
   if (flaws.length === 0) return undefined;
+  const cause = flaws.join(' ').slice(0, MAX_INCIDENT_CHARS);
+  if (query.plan.view !== undefined) return { cause, steps: VIEW_STEPS, script: undefined };
   const end = endingOf(query);
-  const edit = neededEditOf(query);
+  const edit = neededEditOf(query) || (inputFlaws.some(({ kind }) => kind === 'comparison') ? COLLATE_EDIT : '');
   const steps = [`Copy its statement from EXPLAIN ${nameText(query.id)}.`, edit, `Run ${end} and then that statement.`, noteOn(query)];
   const script = [end, ...settingStatementsOf(query.plan.settings), inOneLine(query.statement)].join(' ');
   // Health shows one line of limited length, and a part of a script must not be run.
   const fits = script.length <= MAX_INCIDENT_CHARS && !/\p{Cc}/u.test(script);
   const isComplete = edit === '' && !query.isInsert;
-  return { cause: flaws.join(' '), steps: steps.filter(Boolean).join(' '), script: fits && isComplete ? script : undefined };
+  return { cause, steps: steps.filter(Boolean).join(' '), script: fits && isComplete ? script : undefined };
 }
 
 function flawsOf({ plan, statement }: PersistentQuery): string[] {

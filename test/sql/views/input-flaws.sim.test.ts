@@ -1,0 +1,78 @@
+/** Stored queries whose inputs' schemas say more than their plans know. */
+import { expect, it, vi } from 'vitest';
+import { INCIDENTS_TOPIC } from '../../../src/contracts/sql-state.ts';
+import { Survey } from '../../../src/sql/formats/json-shape.ts';
+import type { TestCluster } from '../../../src/testing/index.ts';
+import { callOf, sleep, withWorkers } from '../cluster/workers.ts';
+
+const ORDERS = { topics: [{ name: 'orders', partitions: 1 }] };
+const struct = (...fields: object[]) => ({ type: 'struct', fields });
+
+async function adviceIn(cluster: TestCluster) {
+  const entries = (await cluster.records(INCIDENTS_TOPIC)).map(({ value }) => JSON.parse(value ?? '{}'));
+  return entries.flatMap(({ rebuild }) => rebuild ?? []);
+}
+
+it('a view that orders a text stops when its collation is one that SQL lacks, and a table gets advice', () =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      const producer = (await cluster.client()).producer();
+      const upsert = (id: number, name: string, parameters = {}) => {
+        const row = struct({ field: 'id', type: 'int32' }, { field: 'name', type: 'string', parameters });
+        const schema = struct({ field: 'after', ...row }, { field: 'op', type: 'string' });
+        return producer.send('orders', {
+          key: `{"id":${id}}`,
+          value: JSON.stringify({ schema, payload: { after: { id, name }, op: 'u' } }),
+        });
+      };
+      await upsert(1, 'a');
+      await workers.run(`
+        CREATE MATERIALIZED VIEW last_name AS SELECT max(name) FROM orders;
+        CREATE MATERIALIZED VIEW names AS SELECT name, count(*) FROM orders GROUP BY name;
+        CREATE TABLE late AS SELECT count(*) FROM orders WHERE name > 'b';
+        CREATE TABLE counts AS SELECT name, count(*) FROM orders GROUP BY name;`);
+      await upsert(2, 'Z', { '__flotilla.collation': 'postgresql:en_US.UTF-8' });
+      await sleep(30_000);
+      const errors = async () =>
+        (await workers.get().statuses(callOf())).flatMap(({ state, errors }) => (state === 'ERROR' ? errors[0].message : []));
+      expect(await errors()).toEqual([expect.stringMatching(/does not compare NAME of orders.*lacks the collation en_US/)]);
+      expect(await adviceIn(cluster)).toEqual([
+        { cause: expect.stringContaining('NAME'), steps: expect.stringMatching(/COLLATE.*DROP TABLE LATE/) },
+      ]);
+      await workers.run('CREATE OR REPLACE MATERIALIZED VIEW last_name AS SELECT max(name COLLATE "C") FROM orders;');
+      await sleep(10_000);
+      expect([await errors(), await workers.rows('SELECT * FROM last_name;')]).toEqual([[], [['a']]]);
+    },
+    ORDERS,
+  ));
+
+it("a view that reads an envelope's decimals as base64 rebuilds itself, and a stream gets the script that does", () =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      const price = { field: 'price', type: 'bytes', name: 'org.apache.kafka.connect.data.Decimal', parameters: { scale: '2' } };
+      const value = JSON.stringify({ schema: struct({ field: 'id', type: 'int32' }, price), payload: { id: 1, price: 'B88=' } });
+      await (await cluster.client()).producer().send('orders', { value });
+      // The mock plans as earlier releases did, without the envelopes' schemas.
+      const mock = vi.spyOn(Survey.prototype, 'addSchema').mockImplementation(function (this: Survey) {
+        Object.assign(this.format, { usesSchemas: undefined });
+      });
+      await workers.run(`
+        CREATE MATERIALIZED VIEW prices AS SELECT price FROM orders;
+        CREATE STREAM copied AS SELECT price FROM orders;
+        CREATE STREAM ids AS SELECT id FROM orders;`);
+      expect(await workers.rows('SELECT * FROM prices;')).toEqual([['B88=']]);
+      workers.kill(1);
+      mock.mockRestore();
+      await cluster.until(() => workers.start(1), '3m');
+      await sleep(30_000);
+      expect(await workers.rows('SELECT * FROM prices;')).toEqual([[19.99]]);
+      const advice = await adviceIn(cluster);
+      expect(advice).toMatchObject([{ cause: 'It reads the decimals in PRICE of orders as base64.' }]);
+      await workers.run(advice[0].script);
+      await sleep(10_000);
+      expect(await workers.rows('SELECT price FROM copied;')).toEqual([[19.99]]);
+    },
+    ORDERS,
+  ));
