@@ -43,6 +43,10 @@ export interface ScalarType {
    * a STRING whose sample had only times without a zone.
    */
   readonly isLocal?: true;
+  /** Marks a DOUBLE that is a 32-bit float in its source. See `expressions/standard/reals.ts`. */
+  readonly isReal?: true;
+  /** Marks a TIME or a TIMESTAMP that nobody declared, in a field that can have finer digits. A value that has those fails. */
+  readonly isFromSchema?: true;
   /** True for a STRING whose sampled values had times with digits beyond milliseconds. The flag only causes warnings. */
   readonly hasMicroseconds?: true;
   /** True for a STRING whose sampled values were all numbers in quotes, such as prices. The flag only causes warnings. */
@@ -122,6 +126,7 @@ export const BOOLEAN: SqlType = { kind: 'BOOLEAN' };
 export const INTEGER: SqlType = { kind: 'INTEGER' };
 export const BIGINT: SqlType = { kind: 'BIGINT' };
 export const DOUBLE: SqlType = { kind: 'DOUBLE' };
+export const REAL: SqlType = { kind: 'DOUBLE', isReal: true };
 export const STRING: SqlType = { kind: 'STRING' };
 export const BYTES: SqlType = { kind: 'BYTES' };
 export const DATE: SqlType = { kind: 'DATE' };
@@ -133,6 +138,7 @@ export const JSON_TYPE: SqlType = { kind: 'JSON' };
 export const GUESSED_JSON: SqlType = { kind: 'JSON', isGuessed: true };
 export const ISO_DATE: SqlType = { kind: 'STRING', holds: 'DATE' };
 export const ISO_TIMESTAMP: SqlType = { kind: 'STRING', holds: 'TIMESTAMP' };
+export const TIME_TEXT: SqlType = { kind: 'STRING', native: { type: 'time' } };
 export const LOCAL_TIMESTAMP: SqlType = { kind: 'TIMESTAMP', isLocal: true };
 
 export const decimalOf = (precision: number, scale: number): DecimalType => ({ kind: 'DECIMAL', precision, scale });
@@ -181,6 +187,10 @@ export function heldTime(type: SqlType): SqlType | undefined {
 
 export function isGuessedJson(type: SqlType): boolean {
   return type.kind === 'JSON' && type.isGuessed === true;
+}
+
+export function isReal(type: SqlType): boolean {
+  return type.kind === 'DOUBLE' && type.isReal === true;
 }
 
 export function isLocalTime(type: SqlType): boolean {

@@ -10,6 +10,7 @@ import { convertExactly, converted, forced, isNull, unifiedList } from './coerci
 import { isOrderable } from './compare.ts';
 import { literalOf, valueOfLiteral } from './literals.ts';
 import { wasDocument } from './standard/documents.ts';
+import { withCommonWidth } from './standard/reals.ts';
 import { withTimes, withTypedLiterals } from './standard/untyped.ts';
 import { asDecimal, commonType, isNumeric, isTemporal, sharedType, wholeDigits } from './widening.ts';
 
@@ -72,7 +73,7 @@ function requireOrder(args: readonly Checked[], place: Place): void {
 
 /** Converts the operands of a comparison to one common type. */
 export function comparable(given: readonly Checked[], place: Place): Checked[] {
-  const parts = withNarrowLiterals(withTypedLiterals(withTimes(given, place), place));
+  const parts = withNarrowLiterals(withTypedLiterals(withTimes(withCommonWidth(given), place), place));
   let type = NULL;
   for (const part of parts) {
     if (part.type.kind === 'NULL') throw new SqlError('The literal NULL cannot be compared. Write IS NULL or IS NOT NULL.', place);

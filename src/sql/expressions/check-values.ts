@@ -1,7 +1,7 @@
 /** Checks arithmetic, casts and CASE by the rules of the dialect. Where ksqlDB has no rule, both dialects follow PostgreSQL. */
 import { type Place, SqlError } from '../errors.ts';
 import type { ArithmeticOperator, Expression, Literal } from '../syntax/tree.ts';
-import { BOOLEAN, heldTime, INTEGER, LOCAL_TIMESTAMP, NULL, NUMERIC, type SqlType, STRING, TIMESTAMP, typeText } from '../types.ts';
+import { BOOLEAN, heldTime, INTEGER, isReal, LOCAL_TIMESTAMP, NULL, NUMERIC, type SqlType, STRING, TIMESTAMP, typeText } from '../types.ts';
 import { castOf } from './casts.ts';
 import { checkArithmetic, checkCast, comparable } from './check-operators.ts';
 import type { OperandChecker } from './check-predicates.ts';
@@ -16,6 +16,7 @@ import { compared } from './standard/check-conditions.ts';
 import { checkConcatenation } from './standard/check-operators.ts';
 import { toPlainFilter } from './standard/filters.ts';
 import { guarded, retyped } from './standard/nodes.ts';
+import { castOperandOf, narrowed, widened, withCommonWidth } from './standard/reals.ts';
 import { withHeldLiterals, withTypedLiterals } from './standard/untyped.ts';
 import { isStandardTypeName, resolveType } from './type-names.ts';
 import { asDecimal, isNumeric, sharedType } from './widening.ts';
@@ -38,10 +39,12 @@ export function checkCalculation(
   place: Place,
 ): Checked {
   if (operator === '||') return checkConcatenation(left, right, parts.dialect, place);
-  const sides = [left, right];
+  const sides = withCommonWidth([left, right]);
+  const [one, other] = sides.map(widened) as [Checked, Checked];
   const isPlain = sides.every(({ type }) => (isNumeric(type) && isKsqldbType(type)) || type.kind === 'STRING' || type.kind === 'NULL');
   const subtractsTimes = operator === '-' && sides.some(({ type }) => heldTime(type));
-  return (parts.isStandard || !isPlain || subtractsTimes ? checkStandardArithmetic : checkArithmetic)(operator, left, right, place);
+  const result = (parts.isStandard || !isPlain || subtractsTimes ? checkStandardArithmetic : checkArithmetic)(operator, one, other, place);
+  return sides.every(({ type }) => isReal(type)) ? narrowed(result) : result;
 }
 
 export function checkSign(kind: 'minus' | 'plus', operand: Checked, { isStandard }: OperandChecker, place: Place): Checked {
@@ -72,7 +75,7 @@ export function checkWrittenCast(
     ? resolveType({ ...node.type, kind: 'named', name: 'NUMERIC', parameters }, new Map())
     : resolveType(node.type, dialect.types);
   if (node.operand.kind === 'array' && node.operand.items.length === 0 && type.kind === 'ARRAY') return { kind: 'array', type, args: [] };
-  const operand = operandFor(type);
+  const operand = castOperandOf(operandFor(type), type);
   if (node.isStandard || isNumericName || isStandardTypeName(name, dialect.types))
     return checkStandardCast(operand, name === 'TIMESTAMP' ? LOCAL_TIMESTAMP : type, node);
   const exists = castOf(operand.type, type) !== undefined || operand.type.kind === 'BYTES';

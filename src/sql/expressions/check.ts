@@ -8,7 +8,7 @@ import type { SqlFunction } from '../functions/definition.ts';
 import { CLOCK_WORDS } from '../syntax/keywords.ts';
 import type { Call, ColumnReference, Expression, Lambda, Literal } from '../syntax/tree.ts';
 import { childrenOf } from '../syntax/walk.ts';
-import { BIGINT, BOOLEAN, type Column, heldTime, type SqlType, TIMESTAMP, typeText } from '../types.ts';
+import { BIGINT, BOOLEAN, type Column, heldTime, isReal, type SqlType, TIMESTAMP, typeText } from '../types.ts';
 import { positionNamedArguments } from './arguments.ts';
 import { checkClauses } from './check-aggregates.ts';
 import { checkArray, checkField, checkMap, checkStruct, checkSubscript } from './check-containers.ts';
@@ -28,6 +28,7 @@ import { collated, collatedCall } from './standard/collation.ts';
 import { asDocument, isPath, JSON_FUNCTIONS } from './standard/documents.ts';
 import { toPlainFilter, twoValued } from './standard/filters.ts';
 import { retyped } from './standard/nodes.ts';
+import { narrowed, withRealResult } from './standard/reals.ts';
 import { instantsOf, meetExactTimes, withHeldLiterals } from './standard/untyped.ts';
 import { refuseRepeats } from './type-names.ts';
 import { isTemporal } from './widening.ts';
@@ -98,6 +99,7 @@ class Checker implements OperandChecker {
     const checked =
       (this.#usersOfParameters.has(node) ? undefined : this.#scope.replace?.(node)) ?? withTextRules(this.#node(node), this.dialect, node);
     this.#note(node, checked);
+    if (node.kind === 'call' && node.name === 'SUM' && isReal(checked.type)) return narrowed(checked);
     if (checked.kind !== 'column') return checked;
     const column: Checked = { kind: 'column', type: checked.type, index: checked.index };
     if ('isTime' in checked && checked.isTime) this.#times.add(column);
@@ -136,7 +138,7 @@ class Checker implements OperandChecker {
         const typed = CHOICES.has(fn.name) && all.every((arg) => 'type' in arg) ? withHeldLiterals(all) : all;
         const resolved = withCallRules(resolveCall(fn, typed, this.dialect, node), this.dialect, node);
         if (node.isDistinct) for (const { type } of resolved.args) requireRules(type, 'equality', node);
-        return collatedCall(resolved, this.dialect);
+        return collatedCall(withRealResult(resolved), this.dialect);
       },
     });
     this.#note(node, call);

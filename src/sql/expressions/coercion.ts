@@ -9,6 +9,7 @@ import {
   arrayOf,
   ISO_TIMESTAMP,
   isGuessedJson,
+  isReal,
   isSameType,
   mapOf,
   NULL,
@@ -22,6 +23,7 @@ import type { Checked, CheckedLiteral, CheckedOperation } from './checked.ts';
 import { isOrderable } from './compare.ts';
 import { fromInteger } from './decimals.ts';
 import { literalOf, numberLiteral, stringOf, valueOfLiteral } from './literals.ts';
+import { widened } from './standard/reals.ts';
 import { quoted } from './text.ts';
 import { withWholeQuotients } from './whole-quotients.ts';
 import { asDecimal, commonType, isNumeric, isTemporal, scalarWidens } from './widening.ts';
@@ -41,7 +43,7 @@ export type CoercionRules = 'widening' | 'argument' | 'list' | 'assignment';
  * @throws SqlError if a literal that must be a time is not one.
  */
 export function converted(checked: Checked, type: SqlType, rules: CoercionRules, place: Place): Checked | undefined {
-  if (isSameType(checked.type, type)) return checked;
+  if (isSameType(checked.type, type)) return forced(checked, type, place);
   if (isNull(checked)) return literalOf(null, type);
   if (checked.kind === 'literal') return convertLiteral(checked, type, rules, place);
   const isConstructor = checked.kind === 'array' || checked.kind === 'map' || checked.kind === 'struct';
@@ -63,7 +65,7 @@ export function isNull(checked: Checked): boolean {
  * @throws SqlError if a literal does not convert.
  */
 export function forced(checked: Checked, type: SqlType, place: Place): Checked {
-  if (isSameType(checked.type, type)) return checked;
+  if (isSameType(checked.type, type)) return isReal(type) ? checked : widened(checked);
   if (checked.kind !== 'literal' || (checked.value !== null && !isOrderable(type))) return { kind: 'coerce', type, args: [checked] };
   // Parse a string literal as an ISO time, which also accepts a space in place of the `T`.
   const from = checked.type.kind === 'STRING' && type.kind === 'TIMESTAMP' ? ISO_TIMESTAMP : checked.type;
@@ -158,7 +160,7 @@ export function unifiedList(items: readonly Checked[], places: readonly Place[])
 
 /** Widens the type of a list so that it also holds `item`. Whether a literal really converts to that type is checked later. */
 function widenListType(type: SqlType | undefined, item: Checked): SqlType | undefined {
-  if (type === undefined || isSameType(type, item.type)) return type;
+  if (type === undefined || (isSameType(type, item.type) && !isReal(type))) return type;
   if (item.kind === 'literal' && type.kind !== 'NULL') {
     const text = stringOf(item);
     return commonType(type, (text === undefined ? item : (numberLiteral(text) ?? item)).type) ?? type;

@@ -11,9 +11,11 @@ import {
   ISO_TIMESTAMP,
   isGuessedJson,
   isLocalTime,
+  isReal,
   isSameType,
   mapOf,
   NUMERIC,
+  REAL,
   type SqlType,
   STRING,
   type StructType,
@@ -100,9 +102,11 @@ function unifyTimes(a: SqlType, b: SqlType): SqlType | undefined {
 }
 
 function unifyNumbers(a: SqlType, b: SqlType): SqlType | undefined {
+  const floats = [a, b].filter(({ kind }) => kind === 'DOUBLE');
+  if (floats.length > 0) return floats.every(isReal) ? REAL : DOUBLE;
   const one = asDecimal(a);
   const other = asDecimal(b);
-  if (one === undefined || other === undefined) return a.kind === 'DOUBLE' || b.kind === 'DOUBLE' ? DOUBLE : NUMERIC;
+  if (one === undefined || other === undefined) return NUMERIC;
   if (a.kind !== 'DECIMAL' && b.kind !== 'DECIMAL') return a.kind === 'BIGINT' ? a : b;
   const scale = Math.max(one.scale, other.scale);
   const precision = Math.max(wholeDigits(one), wholeDigits(other)) + scale;

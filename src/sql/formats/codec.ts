@@ -12,13 +12,14 @@ export type StoredType = SqlType & {
   /**
    *   float             a DOUBLE of 32 bits
    *   micros, nanos     a BIGINT that counts time in this unit
+   *   fine              a TIME or a TIMESTAMP that can have nanoseconds, as `fine-times.ts` says
    *   union             a STRUCT with one field for each branch, of which one is set
    *   oneof             the same, for fields that Protobuf keeps in the enclosing message
    *   entries           a MAP that JSON holds as a list of keys and values
    *   base64            a DECIMAL that JSON holds as its unscaled bytes
    *   json              a NULL whose values are any JSON
    */
-  readonly form?: 'float' | 'micros' | 'nanos' | 'union' | 'oneof' | 'entries' | 'base64' | 'json';
+  readonly form?: 'float' | 'micros' | 'nanos' | 'fine' | 'union' | 'oneof' | 'entries' | 'base64' | 'json';
   /** The name that Connect's schema has, such as `io.debezium.time.Date`. See `connect/logical-types.ts`. */
   readonly logicalName?: string | undefined;
   /** True if the schema allows no null here, and has no default to use instead. Default: false. */

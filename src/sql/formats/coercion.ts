@@ -12,6 +12,7 @@ import { parseNumeric } from '../expressions/numerics.ts';
 import { type Column, isSameType, type SqlType, type Struct, type StructType, typeText, type Value } from '../types.ts';
 import { carrierConversion } from './carriers.ts';
 import { type Convert, fieldFinder, orNull, type StoredType, same } from './codec.ts';
+import { fineTimeConversion, millisOf } from './fine-times.ts';
 import { exactNumbers, jsonReaderOf } from './json-text.ts';
 import { unfit } from './row-errors.ts';
 import { inRange, isWhole, scalarParser, scalarPrinter } from './scalars.ts';
@@ -61,6 +62,7 @@ function containerReadConversion(stored: StoredType, wanted: SqlType): Convert |
 }
 
 function scalarReadConversion(stored: StoredType, wanted: SqlType): Convert | undefined {
+  if (stored.form === 'fine') return fineTimeConversion(stored, wanted);
   const isCount = isWhole(stored);
   if (wanted.kind === 'DECIMAL' && (isCount || stored.kind === 'DECIMAL')) {
     const type = { ...wanted, kind: 'decimal' } as const;
@@ -79,8 +81,8 @@ function scalarReadConversion(stored: StoredType, wanted: SqlType): Convert | un
 function wholeReadConversion({ kind, form }: StoredType, wanted: SqlType): Convert {
   if (wanted.kind === 'BIGINT' || (wanted.kind === 'INTEGER' && kind === 'INTEGER')) return same;
   const unit = wanted.kind === 'TIME' || wanted.kind === 'TIMESTAMP' ? PER_MILLISECOND[form ?? ''] : undefined;
-  const millis = (count: bigint, per: bigint) => Number((count < 0n ? count - per + 1n : count) / per);
-  return (value) => inRange(wanted, unit === undefined ? (value as number) : millis(BigInt(value as number), unit)) ?? unfit(wanted, value);
+  return (value) =>
+    inRange(wanted, unit === undefined ? (value as number) : millisOf(BigInt(value as number), unit)) ?? unfit(wanted, value);
 }
 
 /**

@@ -1,9 +1,9 @@
 /** Takes the columns of a key or a value from its registered schema. */
 import { PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
-import { arrayOf, type Column, decimalOf, mapOf, type SqlType, STRING, structOf } from '../types.ts';
+import { arrayOf, type Column, decimalOf, ISO_TIMESTAMP, mapOf, type SqlType, STRING, structOf, TIME_TEXT } from '../types.ts';
 import { checkOptions, traitsOf } from './check.ts';
-import { isSupported } from './codec.ts';
+import { isSupported, type StoredType } from './codec.ts';
 import type { Layout, Registry } from './layout.ts';
 import { chosenCodec, fetchChosenSchema, schemaText } from './schemas.ts';
 
@@ -41,7 +41,10 @@ export async function inferColumns(
   const codec = await chosenCodec(layout, schema);
   const refusal = (reason: string) => new SqlError(`The ${part} columns cannot be taken from ${schemaText(layout)}, because ${reason}.`);
   if (codec.isRecursive) throw refusal('one of its types holds itself. Declare the columns that you need');
-  const type = isSupported(codec.type) ? inferredType(codec.type, given.schemaId === undefined ? 'folded' : 'kept') : undefined;
+  const names = given.schemaId === undefined ? 'folded' : 'kept';
+  const type = isSupported(codec.type)
+    ? inferredType(codec.type, { names, fineTimes: layout.isExact ? 'failing' : 'dropping' })
+    : undefined;
   const format = part === 'key' ? { ...given, schemaId: schema.id, schemaFullName: given.schemaFullName ?? codec.name } : given;
   if (type !== undefined && wantsBare && canUnwrap) return { columns: [{ name: BARE_NAMES[part], type }], isWrapped: false, format };
   if (type !== undefined && type.kind !== 'STRUCT') throw refusal('it is no record. Set WRAP_SINGLE_VALUE=false to read it as one column');
@@ -49,22 +52,30 @@ export async function inferColumns(
   return { columns: type.fields, isWrapped: true, format };
 }
 
-/**
- * Converts a schema's type to a plain SQL type. `names` says what happens to field names: `kept` leaves them, `folded` converts them to
- * upper case, and `spelled` does that and also records the original spelling. An outermost field is not converted to a `reserved` name.
- */
-export function inferredType(stored: SqlType, names: 'kept' | 'folded' | 'spelled', reserved: readonly string[] = []): SqlType {
+/** How a schema's type becomes a column's. */
+interface Inference {
+  /** `kept` leaves field names, `folded` converts them to upper case, and `spelled` does that and also records the original spelling. */
+  readonly names: 'kept' | 'folded' | 'spelled';
+  /** What a time with nanoseconds becomes: a text with all its digits, or SQL's own time, which fails on such digits or drops them. */
+  readonly fineTimes: 'text' | 'failing' | 'dropping';
+}
+
+/** Converts a schema's type to a plain SQL type. An outermost field is not converted to a `reserved` name. */
+export function inferredType(stored: StoredType, inference: Inference, reserved: readonly string[] = []): SqlType {
+  const { names, fineTimes } = inference;
+  if (stored.form === 'fine' && fineTimes === 'text') return stored.kind === 'TIME' ? TIME_TEXT : ISO_TIMESTAMP;
+  if (stored.form === 'fine' && fineTimes === 'failing') return { kind: stored.kind as 'TIME' | 'TIMESTAMP', isFromSchema: true };
   switch (stored.kind) {
     case 'DECIMAL':
       return decimalOf(stored.precision, stored.scale);
     case 'STRING':
       return stored.native === undefined ? STRING : { kind: 'STRING', native: stored.native };
     case 'ARRAY':
-      return arrayOf(inferredType(stored.element, names));
+      return arrayOf(inferredType(stored.element, inference));
     case 'MAP':
-      return mapOf(STRING, inferredType(stored.value, names));
+      return mapOf(STRING, inferredType(stored.value, inference));
     case 'STRUCT': {
-      const fields = stored.fields.flatMap(({ name, type }) => (isSupported(type) ? { name, type: inferredType(type, names) } : []));
+      const fields = stored.fields.flatMap(({ name, type }) => (isSupported(type) ? { name, type: inferredType(type, inference) } : []));
       return structOf(names === 'kept' ? fields : inUpperCase(names === 'spelled' ? fields.map(withSpelling) : fields, reserved));
     }
     default:

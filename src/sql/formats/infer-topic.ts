@@ -102,7 +102,7 @@ async function detectRegisteredSchema(
     if (schema === undefined) return undefined;
     const { type } = schema === own ? (written as Codec) : schema.codecs.named(written?.name);
     return isSupported(type)
-      ? { format: { name: FORMAT_OF[schema.spec.type] }, type: inferredType(type, 'spelled', RESERVED_NAMES) }
+      ? { format: { name: FORMAT_OF[schema.spec.type] }, type: inferredType(type, { names: 'spelled', fineTimes: 'text' }, RESERVED_NAMES) }
       : undefined;
   } catch (error) {
     const isUnread = error instanceof Mismatch || error instanceof RowError;

@@ -9,7 +9,15 @@ import type { ProtobufCodec } from '../../schema/protobuf/codec.ts';
 import type { ProtobufSchema } from '../../schema/protobuf/format.ts';
 import { readIndexes } from '../../schema/protobuf/message-indexes.ts';
 import { checkWire } from '../../schema/protobuf/wire-check.ts';
-import { connectNamesIn, isWrapper, logicalMessageOf, paramsOf, symbolFinder } from '../../values/protobuf/confluent.ts';
+import {
+  connectNamesIn,
+  extraNanosOf,
+  isWrapper,
+  logicalMessageOf,
+  nanosOf,
+  paramsOf,
+  symbolFinder,
+} from '../../values/protobuf/confluent.ts';
 import { refuse } from '../../values/refusals.ts';
 import { RowError } from '../errors.ts';
 import { type SqlType, STRING, type Struct, type Value } from '../types.ts';
@@ -136,7 +144,12 @@ class ProtobufMapping {
     const logical = logicalMessageOf(field.message);
     const type = logical?.kind === 'decimal' ? this.#decimal(field) : logical && ({ kind: logical.kind.toUpperCase() } as SqlType);
     if (logical === undefined || type === undefined) return nestedMessageCodec(message);
-    const item = nestedMessageCodec(message, type, logical.valueOf, (value) => logical.membersOf(value) as Struct);
+    const write = (value: Value) => logical.membersOf(value) as Struct;
+    if (type.kind === 'TIME' || type.kind === 'TIMESTAMP') {
+      const read = (members: Struct) => (extraNanosOf(members) === 0 ? logical.valueOf(members) : nanosOf(logical, members));
+      return nestedMessageCodec(message, { ...type, form: 'fine' }, read, write);
+    }
+    const item = nestedMessageCodec(message, type, logical.valueOf, write);
     // Write a null in a list of dates as 1970-01-01, because the usual empty message is not a valid date.
     return type.kind === 'DATE' ? { ...item, write: (output, value) => item.write(output, value ?? 0) } : item;
   }

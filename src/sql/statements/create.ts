@@ -14,6 +14,7 @@ import { arrayOf, BYTES, isSameType, STRING, structOf, typeText } from '../types
 import { type CatalogChange, dialectOf, type StatementContext } from './context.ts';
 import { checkReplacement, commandIdOf, findExisting, newQuery, requireControl, skipExisting, sourceOfKind } from './lifecycle.ts';
 import { PROPERTIES, Properties } from './properties.ts';
+import { namedDialect } from './settings.ts';
 import { checkNewName } from './shadowing.ts';
 import { checkFormats, chooseEncoding, chooseFormat, parseTimestampColumn, planMissingTopic, wantsBare } from './storage.ts';
 
@@ -141,7 +142,8 @@ async function resolveKeyOrValue(
     return { columns: declared, encoding: chooseEncoding(properties, part, format, declared.length, settings), isInferred: false };
   const isBare = part === 'key' ? traitsOf(format.name).canUnwrap : wantsBare(properties, format, settings);
   await topics.require('read', draft.topic);
-  const found = await inferColumns({ topic: draft.topic, part, source: draft.name, format }, isBare, topics.registry, signal);
+  const isExact = namedDialect(settings) !== 'ksqldb';
+  const found = await inferColumns({ topic: draft.topic, part, source: draft.name, format, isExact }, isBare, topics.registry, signal);
   if (found === undefined) {
     const keyless = part === 'key' ? " For records without a key, set KEY_FORMAT = 'NONE'." : '';
     throw new SqlError(`The registry has no schema for ${draft.topic}-${part}. List the columns of the ${part}.${keyless}`);

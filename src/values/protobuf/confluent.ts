@@ -57,16 +57,26 @@ type MessageFields = Readonly<Record<string, unknown>>;
  * A well-known Protobuf message that stands for a decimal, a date, a time or a timestamp, with the conversions between its fields and that
  * value.
  */
-interface LogicalMessage {
+export interface LogicalMessage {
   readonly kind: 'decimal' | 'date' | 'time' | 'timestamp';
   readonly typeName: string;
   readonly file: string;
   membersOf(value: unknown): MessageFields;
+  /** A time is in whole milliseconds. {@link extraNanosOf} has the rest. */
   valueOf(members: MessageFields): Decimal | number;
 }
 
-/** Converts nanoseconds to whole milliseconds. As in Confluent's converter, the rest is dropped. */
 const millisOf = (nanos: unknown) => Math.floor(Number(nanos) / 1e6);
+
+/** Returns the nanoseconds by which a time's or a timestamp's message exceeds its whole milliseconds. */
+export function extraNanosOf({ nanos }: MessageFields): number {
+  return Number(nanos) - millisOf(nanos) * 1e6;
+}
+
+/** Returns a time's or a timestamp's message as nanoseconds since midnight or since 1970. */
+export function nanosOf({ valueOf: millisIn }: LogicalMessage, members: MessageFields): bigint {
+  return BigInt(millisIn(members) as number) * 1_000_000n + BigInt(extraNanosOf(members));
+}
 
 export const LOGICAL_MESSAGES: readonly LogicalMessage[] = [
   {

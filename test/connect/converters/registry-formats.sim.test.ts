@@ -80,6 +80,20 @@ describe('random data comes back', () => {
   });
 });
 
+it("Protobuf's times keep their digits below a millisecond, or fail", async () => {
+  const imports = 'import "google/protobuf/timestamp.proto"; import "google/type/timeofday.proto";';
+  const spec = proto(`${imports} message M { google.protobuf.Timestamp at = 1; google.type.TimeOfDay clock = 2; }`);
+  // Both times are 1 second and 7 nanoseconds.
+  const bytes = frame(1, Uint8Array.of(0, 0x0a, 4, 0x08, 1, 0x10, 7, 0x12, 4, 0x18, 1, 0x20, 7));
+  const read = async (keys: Keys) => (await (await open('protobuf', keys, spec)).read(bytes)).value;
+  await expect(read({})).rejects.toThrow('$.at: the time has digits below a millisecond');
+  expect(await read({ 'time.precision.mode': 'isostring' })).toEqual({
+    at: '1970-01-01T00:00:01.000000007Z',
+    clock: '00:00:01.000000007Z',
+  });
+  expect(await read({ 'time.precision.mode': 'connect' })).toEqual({ at: 1_000, clock: 1_000 });
+});
+
 it('Protobuf refuses a null list, unless the user has chosen what becomes of nulls', async () => {
   const schema = struct({ tags: { type: 'array', optional: true, items: TEXT } });
   await expect((await open('protobuf')).write(schema, { tags: null })).rejects.toThrow('cannot be null');

@@ -55,3 +55,37 @@ it('each type compares, sorts and groups as in the database, or is refused', asy
   await expect(answer(world, 'SELECT max(english) FROM t')).rejects.toThrow('lacks the collation en');
   await expect(answer(world, 'SELECT 1 FROM t GROUP BY blind')).rejects.toThrow('lacks the collation und');
 });
+
+it('a real widens where it does in the database', async () => {
+  const { start, sql, cluster, until } = await setUp(
+    server,
+    `CREATE TABLE t (id int PRIMARY KEY, r real, s real, d float8);
+     INSERT INTO t VALUES (1, 0.1, 0.2, 0.1), (2, 0.7, 0.7, 0.7), (3, 0.5, 1.1, 0.5), (4, 1234567.9, 3, 1), (5, 1234567808, NULL, 2)`,
+  );
+  await start({ 'key.converter.schemas.enable': true, 'value.converter.schemas.enable': true });
+  await until(async () => (await cluster.records('db.public.t')).length === 5);
+  const world = new World();
+  world.logs.set('t', [[]]);
+  world.put('t', ...(await cluster.records('db.public.t')).map(({ key, value }) => ({ key: key!, value: value! })));
+
+  const conditions = `r > 0.1 | r = 0.1 | r < 0.7 | r = '0.1' | r = s | r = d | r >= d | r IN (0.1) | r IN (0.1, 0.7) | r IN (d, 3)
+    | r BETWEEN 0.1 AND 0.7 | r = 1234567808 | coalesce(r, 0) > 0.1 | -r < -0.1 | r IS DISTINCT FROM 0.1 | r IN (SELECT d FROM t)
+    | r = ANY (ARRAY[0.1, 0.5]) | r IN (SELECT s FROM t)`;
+  const values = `r | r::float8 | r::numeric | r::numeric(12, 2) | r::bigint | r * 2 | r + 0.1 | r + s | r / s | r * d | r + '0.2' | abs(r)
+    | sqrt(r) | coalesce(s, 0) | coalesce(r, d) | greatest(r, s) | least(r, d) | CASE WHEN id < 3 THEN r ELSE d END
+    | CASE WHEN id < 3 THEN r ELSE 0 END | sum(r) OVER (PARTITION BY id)`;
+  const selects = [
+    ...conditions.split('|').map((condition) => `SELECT id AS n FROM t WHERE ${condition} ORDER BY id`),
+    ...values.split('|').map((value) => `SELECT ${value} AS n FROM t WHERE s > 0 ORDER BY id`),
+    ...['min(r)', 'max(r)', 'sum(r)', 'avg(r)', 'sum(r) * 2', 'sum(r::float8)'].map((value) => `SELECT ${value} AS n FROM t WHERE id < 3`),
+    'SELECT r AS n FROM t GROUP BY r HAVING min(r) > 0.1 ORDER BY r',
+    'SELECT a.id AS n FROM t a JOIN t b ON a.r = b.d',
+    'SELECT a.id AS n FROM t a JOIN t b ON a.r = b.s',
+    'SELECT count(*) AS n FROM (SELECT r FROM t UNION SELECT d FROM t) u',
+  ];
+  for (const select of selects) {
+    const expected = (await sql<{ n: unknown }>(select)).map(({ n }) => Number(n));
+    const { text } = await answer(world, select);
+    expect.soft(text === '' ? [] : text.split(', ').map(Number), select).toEqual(expected);
+  }
+});

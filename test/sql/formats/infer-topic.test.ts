@@ -3,9 +3,9 @@ import { expect, test, vi } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { frame } from '../../../src/schema/framing.ts';
 import { MemoryRegistry } from '../../../src/sql/cases/registry.ts';
-import { inferTopic, openReader } from '../../../src/sql/formats/index.ts';
+import { inferColumns, inferTopic, openReader } from '../../../src/sql/formats/index.ts';
 import type { Layout } from '../../../src/sql/formats/layout.ts';
-import { arrayOf, BIGINT, columnText } from '../../../src/sql/types.ts';
+import { arrayOf, BIGINT, columnText, TIME, TIMESTAMP } from '../../../src/sql/types.ts';
 import { avro, bytesOf, layoutOf, proto, read, record, registryWith, signal, struct, write } from './layouts.ts';
 
 type Parts = readonly (Uint8Array | string | null)[];
@@ -84,4 +84,17 @@ test('in the plan of an earlier release, a number that the sample did not forese
   expect(read('{"price": 12.0}')).toBe(true);
   expect(() => read('{"price": 12.5}')).toThrow(/PRICE/);
   expect(() => read('{"parts": [{"size": 1e30}]}')).toThrow(/SIZE/);
+});
+
+test("Protobuf's times lose their nanoseconds only in a column that was declared so", async () => {
+  const imports = 'import "google/protobuf/timestamp.proto"; import "google/type/timeofday.proto";';
+  const registry = await registryWith(proto(`${imports} message M { google.protobuf.Timestamp at = 1; google.type.TimeOfDay clock = 2; }`));
+  const secondAnd = (nanos: number) => frame(1, Uint8Array.of(0, 0x0a, 4, 0x08, 1, 0x10, nanos, 0x12, 4, 0x18, 1, 0x20, nanos));
+  const { value } = await infer([], [secondAnd(7)], registry);
+  expect(await read(value, secondAnd(7), registry)).toEqual(['1970-01-01T00:00:01.000000007Z', '00:00:01.000000007']);
+  const declared = layoutOf('PROTOBUF', { AT: TIMESTAMP, CLOCK: TIME }, { isExact: true });
+  expect(await read(declared, secondAnd(7), registry)).toEqual([1_000, 1_000]);
+  const fromSchema = { ...declared, ...(await inferColumns(declared, false, registry, signal)) };
+  expect(await read(fromSchema, secondAnd(0), registry)).toEqual([1_000, 1_000]);
+  await expect(read(fromSchema, secondAnd(7), registry)).rejects.toThrow('digits below a millisecond');
 });

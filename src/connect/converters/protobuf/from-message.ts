@@ -2,10 +2,21 @@
 import { type DescEnum, type DescField, type DescMessage, type DescOneof, type Registry, ScalarType } from '@bufbuild/protobuf';
 import type { ReflectMessage } from '@bufbuild/protobuf/reflect';
 import { FeatureSet_FieldPresence } from '@bufbuild/protobuf/wkt';
-import { connectNamesIn, isWrapper, logicalMessageOf, paramsOf, symbolFinder } from '../../../values/protobuf/confluent.ts';
+import { Mismatch } from '../../../schema/mismatch.ts';
+import {
+  connectNamesIn,
+  extraNanosOf,
+  isWrapper,
+  type LogicalMessage,
+  logicalMessageOf,
+  nanosOf,
+  paramsOf,
+  symbolFinder,
+} from '../../../values/protobuf/confluent.ts';
 import { mapItems, refuse } from '../../../values/refusals.ts';
 import { isInteger } from '../../../values/scalars.ts';
 import { structReader } from '../../../values/structs.ts';
+import { timeText } from '../../../values/times.ts';
 import { int64Of, type Value as ModelValue } from '../../../values/types.ts';
 import type { Field, Schema, SchemaType, Value } from '../../api/record.ts';
 import type { ProtobufConfig } from '../registry/keys.ts';
@@ -124,6 +135,7 @@ export class FromMessage {
     if (unwraps && isWrapper(field.message)) return unwrapped(field.message);
     const logical = logicalMessageOf(field.message);
     if (logical === undefined) return this.#message(field.message);
+    if (logical.kind === 'time' || logical.kind === 'timestamp') return timeOf(logical, logical.kind, this.#config['time.precision.mode']);
     const { scale = '0', precision } = params;
     const digits = logical.kind === 'decimal' ? { scale, ...(precision !== undefined && { [PRECISION]: precision }) } : {};
     return {
@@ -155,6 +167,28 @@ function structOf(name: string, members: readonly MappedField[]): MappedType<Ref
     schema: { type: 'struct', name, fields: members.map(({ name, schema }) => ({ name, schema })) },
     convert: (each) => read(each) as Value,
   };
+}
+
+function timeOf(
+  logical: LogicalMessage,
+  kind: 'time' | 'timestamp',
+  mode: ProtobufConfig['time.precision.mode'],
+): MappedType<ReflectMessage> {
+  if (mode === 'isostring') {
+    const [name, zone] = kind === 'time' ? ['IsoTime', 'Z'] : ['ZonedTimestamp', ''];
+    const convert = ({ message }: ReflectMessage) => {
+      const text = timeText({ kind, unit: 'nanos' }, nanosOf(logical, message));
+      return text === undefined ? refuse('a time before 24:00', message) : text + zone;
+    };
+    return { schema: { type: 'string', name: `io.debezium.time.${name}`, version: 1 }, convert };
+  }
+  const convert = ({ message }: ReflectMessage) => {
+    if (mode === 'connect' || extraNanosOf(message) === 0) return logical.valueOf(message);
+    throw new Mismatch(
+      "the time has digits below a millisecond. Set the converter's time.precision.mode to isostring to keep them, or to connect to drop them",
+    );
+  };
+  return { schema: logicalSchema(kind), convert };
 }
 
 function withConnectNames({ schema, convert }: MappedType, params: Readonly<Record<string, string>>): MappedType {

@@ -150,6 +150,12 @@ export const PROTOBUF_KEYS = {
   'generate.struct.for.nulls': flag(false, 'Reads an unset field as its default or as an empty message, and not as null.'),
   'generate.index.for.unions': flag(true, "Adds its position to the name of a oneof's field, as in `choice_0`."),
   'flatten.unions': flag(false, 'Reads the members of a oneof as fields of their message.'),
+  'time.precision.mode': {
+    type: 'enum',
+    values: ['connect', 'isostring'],
+    default: null,
+    doc: 'Reads a time in whole milliseconds, or as ISO text with all digits. By default, digits below a millisecond make a bad record.',
+  },
   'skip.known.types': only('true', 'The well-known files are never registered.'),
   ...alike(
     { type: 'ignored', doc: 'The schemas that it writes import only well-known files, and it makes no Java objects.' },

@@ -11,6 +11,7 @@ import { literalOf } from '../literals.ts';
 import { isTemporal } from '../widening.ts';
 import { arrayIn, checkStandardCast } from './check-casts.ts';
 import { guarded, operatorOf, predicate } from './nodes.ts';
+import { withRealList } from './reals.ts';
 import { areDateTexts, typedAs, withAllDigits, withOrderedNumbers } from './untyped.ts';
 
 /** Converts the operands of a comparison to one common type. Unlike ksqlDB's rule, it accepts NULL. */
@@ -50,7 +51,7 @@ export function checkStandardBetween(kind: 'between' | 'symmetric', parts: reado
 
 export function checkStandardIn(parts: readonly Checked[], places: readonly Place[], place: Place): Checked {
   try {
-    return predicate('in', compared(parts, '=', place));
+    return predicate('in', compared(withRealList(parts), '=', place));
   } catch (error) {
     if (!(error instanceof SqlError)) throw error;
     // Fall back to ksqlDB's rules for lists, which accept more, such as a number among strings.

@@ -26,6 +26,7 @@ import {
   standardTestOf,
 } from './compile-conditions.ts';
 import { documentWriterFor } from './documents.ts';
+import { shortestFloat, sixDigitsOf } from './reals.ts';
 
 /** Compiles a node, given its compiled operands in `parts`. The result may throw a RowError. */
 export function compileStandard(node: CheckedStandard, parts: readonly Evaluate[], onRetries: OnRetries | undefined): Evaluate {
@@ -115,6 +116,12 @@ function operatorBody({ operator, type, args }: CheckedStandard): (...values: ne
       return concatenate;
     case 'cast':
       return must(standardCastOf(left, type), 'a plan has a cast that does not exist', type);
+    case 'widen':
+      return Math.fround;
+    case 'narrow':
+      return shortestFloat;
+    case 'sixDigits':
+      return sixDigitsOf;
     case 'instant':
       return parserOf({ kind: 'TIMESTAMP' }, exactIsoTime);
     case 'document':

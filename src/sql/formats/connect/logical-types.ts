@@ -1,6 +1,5 @@
 /** Gives the logical types of Connect and Debezium their meaning in SQL, such as a date for a count of days. */
 import { DAY_MS, modulo } from '../../../java/calendar.ts';
-import { floatText } from '../../../java/numbers.ts';
 import type { Decimal } from '../../../values/decimal.ts';
 import { decimalOfBytes } from '../../../values/refusals.ts';
 import { durationTypeOf } from '../../collations/duration-checks.ts';
@@ -9,6 +8,7 @@ import { rulesOf } from '../../collations/rules.ts';
 import { parseIsoTime } from '../../expressions/iso-times.ts';
 import { parseJsonValue } from '../../expressions/json-values.ts';
 import { numericOf } from '../../expressions/numerics.ts';
+import { shortestFloat } from '../../expressions/standard/reals.ts';
 import {
   arrayOf,
   BYTES,
@@ -20,12 +20,14 @@ import {
   LOCAL_TIMESTAMP,
   mapOf,
   NUMERIC,
+  REAL,
   type SqlType,
   STRING,
   type Struct,
   type StructType,
   structOf,
   TIME,
+  TIME_TEXT,
   TIMESTAMP,
   type Value,
 } from '../../types.ts';
@@ -54,7 +56,6 @@ const FIRST_ISO_MS = -62_135_596_800_000;
 const LAST_ISO_MS = 253_402_300_799_999;
 const LOCAL_ISO_TIMESTAMP: SqlType = { kind: 'STRING', holds: 'TIMESTAMP', isLocal: true };
 
-const TIME_TEXT: SqlType = { kind: 'STRING', native: { type: 'time' } };
 const INTERVAL_TEXT: SqlType = { kind: 'STRING', native: { type: 'interval' } };
 const MILLISECOND_TIME: LogicalType = { type: TIME, convert: (ms) => inRange(TIME, ms as Count) ?? unfit(TIME, ms) };
 
@@ -109,7 +110,8 @@ function logicalTypeByKind(stored: StoredType): LogicalType {
     case 'DECIMAL':
       return { type: NUMERIC, convert: (value) => numericOf(value as Decimal) };
     case 'DOUBLE':
-      return { type: DOUBLE, convert: stored.form === 'float' ? shortestFloat : same };
+      if (stored.form === 'float') return { type: REAL, convert: shortestFloat };
+      return { type: stored.isReal ? REAL : DOUBLE, convert: same };
     case 'DATE':
       return { type: DATE, convert: checkDate };
     case 'TIME':
@@ -156,11 +158,6 @@ function variableScaleDecimal(struct: Value): Value {
   const { scale, value } = struct as Struct;
   if (typeof scale !== 'number' || !(value instanceof Uint8Array)) return unfit(NUMERIC, struct);
   return numericOf(decimalOfBytes(value, scale));
-}
-
-/** Returns the number that a database shows for a 32-bit float, such as 0.1 for 0.10000000149. */
-function shortestFloat(value: Value): Value {
-  return Number(floatText(value as number));
 }
 
 /** Refuses a date that SQL cannot show, such as PostgreSQL's `infinity`. */

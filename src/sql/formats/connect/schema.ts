@@ -1,7 +1,7 @@
 /** Derives stored types from the schemas that Connect's JSON converter writes into its envelope. */
 import type { JsonNode, JsonObject } from '../../../base/json/tree.ts';
 import { MAX_DIGITS } from '../../../values/decimal.ts';
-import { arrayOf, BIGINT, BOOLEAN, BYTES, DOUBLE, decimalOf, INTEGER, JSON_TYPE, mapOf, STRING, structOf } from '../../types.ts';
+import { arrayOf, BIGINT, BOOLEAN, BYTES, DOUBLE, decimalOf, INTEGER, JSON_TYPE, mapOf, REAL, STRING, structOf } from '../../types.ts';
 import { CONNECT_NAMES, type StoredType } from '../codec.ts';
 import { storedStyle } from '../json-forms.ts';
 import { exactStyle, type JsonReader } from '../json-text.ts';
@@ -13,7 +13,7 @@ const SCALARS = new Map<JsonNode | undefined, StoredType>([
   ['int16', INTEGER],
   ['int32', INTEGER],
   ['int64', BIGINT],
-  ['float', DOUBLE],
+  ['float', REAL],
   ['double', DOUBLE],
   ['string', STRING],
   ['bytes', BYTES],

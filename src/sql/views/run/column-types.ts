@@ -12,7 +12,9 @@ const HIDDEN_KINDS = ['DATE', 'TIME', 'TIMESTAMP', 'BYTES', 'DOUBLE'] as const;
 /** Returns the header, or none if the view's records show their types. */
 export function columnHeadersOf(view: Source, { root }: ViewPlan): RecordHeader[] {
   // The texts of a field whose times were guessed from a sample need not all be times.
-  const trustsTimes = scansOf(root).every(({ source }) => source.guess === undefined || source.capture?.hasSchema);
+  const hasTypedTimes = ({ guess, capture, value }: Source) =>
+    guess === undefined || capture?.hasSchema || value.format.name === 'PROTOBUF';
+  const trustsTimes = scansOf(root).every(({ source }) => hasTypedTimes(source));
   const columns = columnsIn(view, 'value');
   const isHidden = (type: SqlType) =>
     HIDDEN_KINDS.some((kind) => containsKind(type, kind)) || (type.kind === 'JSON' && !type.isGuessed) || (trustsTimes && heldTime(type));
