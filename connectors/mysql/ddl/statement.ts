@@ -21,7 +21,7 @@ export interface AlterDetails {
   removedColumns: string[];
   /** The names that renamed columns got. */
   newNames: string[];
-  /** The old names of the columns that MODIFY, CHANGE or CONVERT TO defined anew. Definitions lack collations and generating expressions. */
+  /** The old names of the columns that were defined anew, as by MODIFY. Definitions lack collations and generating expressions. */
   redefinedColumns: string[];
   /** The words that begin a clause which is not known to keep all rows. */
   doubtfulClause?: string;

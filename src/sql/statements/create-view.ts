@@ -88,8 +88,8 @@ export async function replanView(query: PersistentQuery, context: StatementConte
 }
 
 /**
- * Returns the change that starts a view's replacement by a new plan of its statement, or undefined if the plan is the same. It never accepts
- * a loss of history, even if the statement once did.
+ * Returns the change that starts a view's replacement by a new plan of its statement, or undefined if the plan is the same. It never
+ * accepts a loss of history, even if the statement once did.
  * @throws SqlError
  */
 export async function rebuildView(query: PersistentQuery, context: StatementContext): Promise<CatalogChange | undefined> {
