@@ -83,7 +83,7 @@ describe.each(Object.keys(SOURCES) as SourceName[])('from %s', (name) => {
     if (stops.length === 0) return;
     const { type, value, reason } = new SeededRandom(SEED).pick(stops);
     await source.add(type, value);
-    await expect(chain.catchUp()).rejects.toThrow(reason);
+    expect(await chain.stopReason()).toMatch(reason);
   });
 
   it.each(seeds([1], 1))('every end equals the database through migrations, kills, deployments and a month (seed %i)', async (seed) => {

@@ -23,8 +23,8 @@ const TOTALS_COLUMNS: readonly Column[] = [
   { name: 'n', type: 'bigint', form: forms.exact },
   { name: 'versions', type: 'bigint', form: forms.exact },
 ];
-/** A migration may take a column away that the second view has. The deployment that would drop it from the first is then refused. */
-const REFUSED_AFTER_MIGRATION = /would lose/;
+/** A view refuses a statement in these words while it follows a migration by itself. */
+const BUSY = /is being replaced/;
 
 export class Chain {
   readonly workers: Workers;
@@ -63,7 +63,9 @@ export class Chain {
       (await chain.records(source.topic)).length < count ? ['The snapshot has not ended.'] : [],
     );
     if (missing.length > 0) throw new Error(missing.join('\n'));
-    await chain.#deployViews().finally(() => chain.requireRunningViews());
+    await chain.#deployViews().catch(async (cause) => {
+      throw new Error((await chain.#stoppedViews()).join('\n'), { cause });
+    });
     await chain.#deploySinks();
     return chain;
   }
@@ -71,32 +73,48 @@ export class Chain {
   /** Deploys everything again, as a script would that runs with each release. */
   async deploy(): Promise<void> {
     await this.workers.configure('source', this.#source.config);
-    await this.#deployViews().catch((error) => {
-      const hasLostColumn = this.#viewed.some((viewed) => !this.#source.columns.some(({ name }) => name === viewed));
-      if (!hasLostColumn || !REFUSED_AFTER_MIGRATION.test(String(error))) throw error;
-    });
+    const refusals = await this.workers.until(() =>
+      this.#deployViews().then(
+        () => [],
+        (error) => (BUSY.test(String(error)) ? [String(error)] : Promise.reject(error)),
+      ),
+    );
+    if (refusals.length > 0) throw new Error(refusals.join('\n'));
     await this.#deploySinks();
   }
 
-  /** Waits until every copy equals the source's answer. Returns the differences if that never happens. @throws Error if a part has stopped */
+  /** Waits until every copy equals the source's answer. Returns the differences if that never happens. @throws Error if a task has failed */
   async catchUp(excuse?: Excuse): Promise<readonly string[]> {
     const answers = new Map<Question, Row[]>();
     for (const question of ['table', 'kept', 'totals'] as const) answers.set(question, await this.#source.answer(question));
     let unequal = this.copies;
     return this.workers.until(async () => {
-      await this.requireRunningViews();
       const found = new Map<Copy, string[]>();
       for (const copy of unequal) found.set(copy, await this.#differences(copy, answers.get(copy.question) ?? [], await excuse?.(copy)));
       unequal = unequal.filter((copy) => found.get(copy)?.length !== 0);
-      return [...found.values()].flat();
+      return [...(await this.#stoppedViews()), ...[...found.values()].flat()];
     });
   }
 
-  /** @throws Error with the reason if a view has stopped */
-  async requireRunningViews(): Promise<void> {
+  /** Waits until a task or a view has stopped, and returns the reason. */
+  async stopReason(): Promise<string> {
+    let reasons: string[] = [];
+    try {
+      await this.workers.until(async () => {
+        reasons = await this.#stoppedViews();
+        return reasons.length > 0 ? [] : ['Nothing has stopped.'];
+      });
+    } catch (error) {
+      return String(error);
+    }
+    return reasons.join('\n');
+  }
+
+  /** A view also stops for a moment when it follows a migration. */
+  async #stoppedViews(): Promise<string[]> {
     const [{ queryDescriptions }] = await this.workers.sql('SHOW QUERIES EXTENDED;');
-    const stopped = queryDescriptions.find(({ state }) => state === 'ERROR');
-    if (stopped !== undefined) throw new Error(`${stopped.id} has stopped: ${JSON.stringify(stopped.queryErrors)}`);
+    const stopped = queryDescriptions.filter(({ state }) => state === 'ERROR');
+    return stopped.map(({ id, queryErrors }) => `${id} has stopped: ${JSON.stringify(queryErrors)}`);
   }
 
   /** Returns a topic's records, or none if it does not exist. */

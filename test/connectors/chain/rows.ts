@@ -24,7 +24,10 @@ const SELECTIONS = {
     [/binary|blob/, "concat('\\\\x', hex(?))"],
     [/^(?:float|double)$/, '? + 0e0'],
     [/^vector$/, 'vector_to_string(?)'],
-    [/geom|point|linestring|polygon/, "if(? IS NULL, NULL, json_object('wkb', concat('\\\\x', substring(hex(?), 9)), 'srid', st_srid(?)))"],
+    [
+      /geom|point|linestring|polygon/,
+      "if(? IS NULL, NULL, json_object('wkb', concat('\\\\x', substring(hex(?), 9)), 'srid', conv(hex(reverse(left(?, 4))), 16, 10)))",
+    ],
   ],
 } as const;
 
