@@ -165,7 +165,7 @@ function asInView(column: Column): Column {
 /** Spells the rows' values, by their keys. A view may lack a part of the key, so rows with the same key are sorted and numbered. */
 function spelled(rows: readonly Row[], columns: readonly Column[], key: readonly string[]): Rows {
   const spell = (row: Row, { name, form }: Column) => (row[name] === undefined || row[name] === null ? null : form(row[name]));
-  const keyOf = (row: Row) => columns.flatMap(({ name }) => (key.includes(name) ? String(row[name] ?? null) : [])).join();
+  const keyOf = (row: Row) => columns.flatMap(({ name }) => (key.includes(name) ? forms.id(row[name] ?? null) : [])).join();
   const result = new Map<string, (string | null)[]>();
   for (const [each, same] of Map.groupBy(rows, keyOf)) {
     const texts = same.map((row) => columns.map((column) => spell(row, column))).sort();

@@ -43,6 +43,8 @@ export function withNumbers(value: Json): Json {
 }
 
 export const text: Form = (value) => (typeof value === 'string' ? value : JSON.stringify(value));
+/** A key, which a table may keep in a column of decimals. */
+export const id: Form = (value) => String(value).replace(/\.0+$/, '');
 export const padded: Form = (value) => String(value).trimEnd();
 export const bytes: Form = (value) => bytesOf(value).toString('hex');
 export const double: Form = (value) => (/^NaN$/i.test(String(value)) || !Number.isNaN(Number(value)) ? String(Number(value)) : `${value}?`);

@@ -25,6 +25,13 @@ export const EARLY_STOPS: readonly EarlyStop[] = [
   { source: 'postgresql', type: 'numeric(5, 2)', value: 'NaN', reason: /NaN/ },
   { source: 'postgresql', type: 'integer[]', value: '[0:1]={4,5}', reason: /text\.types/ },
   { source: 'postgresql', type: 'integer[]', value: '{{1,2},{3,NULL}}', reason: /text\.types/ },
+  // A view's column of numbers has only finite ones, with up to 1,000 digits.
+  ...[
+    ['double', 'NaN'],
+    ['double', '-Infinity'],
+    ['decimal', 'NaN'],
+    ['decimal', '1.000000000000000000000000000000000E+6144'],
+  ].map(([type, value]): EarlyStop => ({ source: 'mongodb', type, value, reason: /has stopped.*cannot be read/ })),
   // SQL has no such times.
   ...[
     ['date', 'infinity'],
@@ -52,7 +59,7 @@ const SINK_LIMITS: Readonly<Record<SourceName, readonly SinkLimit[]>> = {
     NUL_IN_TEXT,
     { values: /^decimal\(65, 30\) -9/, ends: ['mongodb'], reason: /34 digits/ },
   ],
-  mongodb: [NUL_IN_TEXT],
+  mongodb: [NUL_IN_TEXT, { values: /^date \+275760/, ends: ['mysql'], reason: /Incorrect date/ }],
 };
 
 export function stopsEarly(source: SourceName, value: string): boolean {

@@ -96,7 +96,7 @@ function sourceOf(database: Db, uri: string): Source {
     topic: `db.${namespace}`,
     key: ['_id'],
     columns: [
-      { name: '_id', type: 'id', form: forms.text },
+      { name: '_id', type: 'id', form: forms.id },
       { name: 'version', type: 'int', form: forms.exact },
       { name: 'region', type: 'string', form: forms.text },
       ...typed,
