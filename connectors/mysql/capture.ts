@@ -68,7 +68,7 @@ async function* captureInMode(session: Session, catalog: Catalog, stored: Positi
     }
 }
 
-/** Fails if the server does not log a captured table. It first stores that table as stale, because its changes until the repair are gone. */
+/** Fails if the server does not log a captured table. It first stores that table as stale, because it lacks changes for good. */
 async function* requireLoggingServer(
   session: Session,
   catalog: Catalog,

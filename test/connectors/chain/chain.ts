@@ -83,7 +83,7 @@ export class Chain {
     await this.#deploySinks();
   }
 
-  /** Waits until every copy equals the source's answer. Returns the differences if that never happens. @throws Error if a task has failed */
+  /** Waits until every copy equals the source's answer. Returns the last differences. @throws Error if a task has failed */
   async catchUp(excuse?: Excuse): Promise<readonly string[]> {
     const answers = new Map<Question, Row[]>();
     for (const question of ['table', 'kept', 'totals'] as const) answers.set(question, await this.#source.answer(question));
