@@ -61,7 +61,8 @@ it('joins guessed numbers with declared keys', () =>
       CREATE TABLE spent AS SELECT buyer, SUM(amount) AS total FROM orders GROUP BY buyer;
       CREATE TABLE everybody AS SELECT ROWKEY, name, total FROM spent FULL JOIN users ON buyer = id;
       INSERT INTO typed SELECT buyer, amount FROM orders PARTITION BY buyer;`,
-      { settings: EARLIEST },
+      // The key 1.5 is no BIGINT, which would stop the join and the INSERT.
+      { settings: SKIPPING },
     );
     await gives('SELECT buyer, name, ROWTIME FROM named ORDER BY 1', '1 ann 86400000, 9007199254740993 bob 86400000');
     await gives('SELECT * FROM everybody ORDER BY 1', '1 ann 2, 1.5 null 2, 3 cat null, 9007199254740993 bob 2');
