@@ -46,7 +46,8 @@ test("a user's changes outlast a tab and keep another user's, and a corrected de
   await Promise.all([worker.start(), cluster.client.admin.createTopic({ name: 'rows', partitions: 1, replicas: 1 })]);
   await cluster.client.producer().send('rows', { value: '{oops' });
   const errors = { 'errors.tolerance': 'all', 'errors.deadletterqueue.topic.name': 'dead' };
-  await create(cluster.url, 'out', { 'connector.class': 'mock-sink', topics: 'rows', ...errors });
+  // The broker may not know of the worker yet.
+  await create(worker.url, 'out', { 'connector.class': 'mock-sink', topics: 'rows', ...errors });
   await using tab = await visit(browser, cluster.url);
   const user = userAt(tab.page);
   await tab.open('#/connectors/out?tab=configuration');

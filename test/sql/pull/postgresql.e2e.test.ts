@@ -5,7 +5,7 @@ import { PostgresqlServer } from '../../connectors/postgresql-server.ts';
 import { seeds, upTo } from '../../seeds.ts';
 import { further, variants } from '../../variants.ts';
 import { COLUMNS, Queries, randomRow, type Select, SOURCES } from './random-queries.ts';
-import { World } from './world.ts';
+import { KSQLDB, World } from './world.ts';
 
 const QUERIES = 200;
 
@@ -25,6 +25,8 @@ afterAll(async () => {
 /** Gives both the same rows. PostgreSQL has the pseudo columns as real ones, and only the last row of each of the table's keys. */
 async function fill(random: SeededRandom): Promise<World> {
   const world = Object.assign(new World(), { batchSize: 1 + random.below(8), isExact: random.chance(0.7) });
+  // PostgreSQL's side of each query spells out ksqlDB's rules for nulls. test/sql/oracle compares the default rules.
+  await world.run(KSQLDB);
   for (const name of SOURCES) {
     const columns = Object.entries(COLUMNS).map((column) => column.join(' '));
     const [kind, key] = name === 't' ? ['TABLE', 'PRIMARY KEY'] : ['STREAM', 'KEY'];

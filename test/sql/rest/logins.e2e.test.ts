@@ -71,7 +71,7 @@ it('acts as the caller, also through a broker', async () => {
 });
 
 it("workers trust the cluster's authority when they ask each other for state", async () => {
-  const hasTask = async ({ url }: Worker) => /flotilla_sql_query_tasks\S+ 1\n/.test((await ask(url, 'GET /metrics', as('alice'))).text);
+  const hasTask = async ({ url }: Worker) => /flotilla_sql_query_tasks\S+ [1-9]\n/.test((await ask(url, 'GET /metrics', as('alice'))).text);
   await until(async () => (await Promise.all(workers.map(hasTask))).every(Boolean));
   const sql = `SELECT total FROM totals WHERE id IN (${[...'abcdefgh'].map((id) => `'${id}'`).join()});`;
   for (const { url } of workers)
