@@ -7,7 +7,10 @@ type ReadingContext = Pick<SinkContext<unknown>, 'readAgain'>;
 /** The most records that one search reads. A table to which few records are routed would otherwise cost its whole topic. */
 const MAX_RECORDS = 100_000;
 
-/** Whether a record between two offsets of a partition matches. One for which `matches` throws a `DataError` does not. */
+/**
+ * Whether `matches` accepts a record of the partition from `start` up to `end`. Only the first {@link MAX_RECORDS} are read. A record for
+ * which `matches` throws a `DataError` counts as no match.
+ */
 export async function hasRecord(
   context: ReadingContext,
   start: SinkRecord['origin'],

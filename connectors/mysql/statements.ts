@@ -106,7 +106,10 @@ export class Statements {
     events.addTruncate(records, table, events.source(definition.database, definition.name, origin));
   }
 
-  /** Resyncs a table whose texts have a new collation, because views learn it from the records. They read only tables with a key. */
+  /**
+   * Resyncs a table if a text column has a new collation, because views learn the collation only from records. A table without a key is
+   * skipped, since no view reads it.
+   */
   async #checkCollations({ previous, table, details }: StatementChange & { kind: 'alter' }): Promise<void> {
     const session = this.#session;
     const { filters, collations } = session;

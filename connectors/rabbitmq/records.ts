@@ -20,7 +20,7 @@ export function digestOf({ content, properties: { messageId, correlationId, time
   return createHash('sha256').update(identity).update(content).digest('hex').slice(0, 32);
 }
 
-/** @throws ConnectorError if the library may have rounded a header */
+/** Converts a message to a record. @throws ConnectorError if a header has an integer beyond 2^53, which amqplib may have rounded */
 export function recordOf(config: SourceConfig, { content, fields, properties }: ConsumeMessage): SourceRecord {
   const headers: Header[] = [
     { key: 'rabbitmq.exchange', value: fields.exchange },

@@ -65,7 +65,7 @@ export interface CleanedTransactions {
   readonly aborted: Float64Array;
   /** A commit or abort marker below this offset is removed if no record of its transaction remains. */
   readonly markerFloor: number;
-  /** So is a marker below `offset` that is older than `timeMs`, in milliseconds since the epoch. */
+  /** Above the floor, such a marker is removed if it is below `offset` and older than `timeMs`, in milliseconds since the epoch. */
   readonly oldMarkers?: { readonly offset: number; readonly timeMs: number } | undefined;
 }
 

@@ -6,7 +6,7 @@
 export const DAY_MS = 86_400_000;
 /** The range of a JavaScript Date, in milliseconds on each side of 1970: about 275,000 years. */
 export const MAX_TIME_MS = 8.64e15;
-/** The days from 1 March of the year 0 to 1970. */
+/** The days from 1 March of the year 0 to 1 January 1970. Years are counted from March, so that a leap day is a year's last. */
 const GREGORIAN_EPOCH = 719_468;
 
 export function modulo(value: number, divisor: number): number {

@@ -9,7 +9,7 @@ export interface MysqlTarget {
   /** Empty if the URL names none. */
   readonly database: string;
   readonly user: string;
-  /** Undefined if the URL chooses none. */
+  /** Undefined if the URL names no mode. The default then depends on whether the host is a loopback address. */
   readonly sslMode: SslMode | undefined;
   readonly connectTimeoutMs: number;
   /** The timeout of a query, in milliseconds, or 0 for no limit. */

@@ -8,7 +8,7 @@ export interface PostgresqlTarget {
   readonly hosts: readonly Host[];
   readonly database: string;
   readonly user: string;
-  /** Undefined if the URL chooses none. */
+  /** Undefined if the URL names no mode. The default then depends on whether the host is a loopback address. */
   readonly sslMode: (typeof SSL_MODES)[number] | undefined;
   /** The driver's `targetServerType`, which says whether to choose a primary or a standby among the hosts. */
   readonly serverType: (typeof SERVER_TYPES)[number] | undefined;

@@ -110,7 +110,10 @@ export interface PushQueryPlan {
   readonly columns: readonly Column[];
   /** For each key column, the indexes of the result columns that show it. A deleted row is sent with values in only these columns. */
   readonly keyPlaces: readonly (readonly number[])[];
-  /** Set if the rows are those of a view or a captured table with key columns. `keyPlaces` is then about those, and not the hidden key. */
+  /**
+   * The view or captured table that the query reads, if it has key columns. `keyPlaces` then locates those columns, and not the hidden key
+   * of its records.
+   */
   readonly view: Source | undefined;
   /** True for an aggregate without GROUP BY. */
   readonly isKeyConstant: boolean;

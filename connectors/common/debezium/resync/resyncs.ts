@@ -237,7 +237,7 @@ export class Resyncs implements Disposable {
     context.sleep(STOP_DELAY_MS).then(onDue, () => {});
   }
 
-  /** Begins the work for the first stale table that has any. */
+  /** Starts the first resync that is due, or looks for a dropped table's topic. With neither to do, it stops the task after a failure. */
   async #beginNext(): Promise<void> {
     for (const [table, stale] of this.#isSearchDue ? this.#state.all : []) {
       // An outbox has no copies to repair, and a snapshot would send its events a second time.
