@@ -56,6 +56,9 @@ interface Step {
 /** Where transforms report warnings, and the data that they leave out. */
 type TransformReporter = Omit<TransformContext, 'clock'>;
 
+/** Reports nothing. It is for made-up records, and for records that are read again, whose warnings and losses are known. */
+export const SILENT: TransformReporter = { warn() {}, reportLoss() {} };
+
 type MaybePromise<Result> = Result | Promise<Result>;
 const NO_HEADERS: readonly never[] = Object.freeze([]);
 

@@ -8,7 +8,7 @@ import { ConnectorError, OutageError } from '../api/errors.ts';
 import type { SinkRecord } from '../api/record.ts';
 import { RESYNC_HEADER, type ResyncNotice, type SinkResync } from '../api/resync.ts';
 import type { Attempt } from './attempt.ts';
-import { Pipeline } from './pipeline.ts';
+import { Pipeline, SILENT } from './pipeline.ts';
 import { sizeOf } from './read-ahead.ts';
 
 /** The offsets of one partition, from `start` to before `end`. */
@@ -20,8 +20,6 @@ export interface OffsetRange {
 
 const BATCH = { records: 2_000, bytes: 2 << 20 };
 const CREDIT_BYTES = 1 << 20;
-/** The records have been written before, so their transforms' warnings and losses are known. */
-const SILENT = { warn() {}, reportLoss() {} };
 
 /** Returns the offsets that the sink can read in each partition, or undefined if the topic with this id no longer exists. */
 export async function fetchRanges(attempt: Attempt, { topic, topicId }: Pick<ResyncNotice, 'topic' | 'topicId'>) {

@@ -25,7 +25,7 @@ import { Backlog } from './backlog.ts';
 import { isFaultOfRecord } from './blame.ts';
 import { Destinations, specByRules } from './destinations.ts';
 import { reportEvent } from './losses.ts';
-import { causeOf, Pipeline, type RecordFailure, type SerializedRecord, tolerate, withRecordDefaults } from './pipeline.ts';
+import { causeOf, Pipeline, type RecordFailure, type SerializedRecord, SILENT, tolerate, withRecordDefaults } from './pipeline.ts';
 import { createDestination } from './source-destination.ts';
 import { addLoss, SourceLosses } from './source-losses.ts';
 import { type OffsetChanges, StaleSummaryWriter, staleChangesIn } from './stale-summary.ts';
@@ -73,7 +73,6 @@ const FRAMING = 100;
 const TRANSACTION_TIMEOUT_MS = 30_000;
 /** Limits the snapshots in a status, which is written every few seconds and must stay small. */
 const SHOWN_SNAPSHOTS = { count: 40, characters: 500 };
-const SILENT = { warn() {}, reportLoss() {} };
 const PRODUCER = { stage: 'KAFKA_PRODUCE', className: 'producer', title: 'Sending' } as const;
 
 export async function runSource(attempt: Attempt): Promise<void> {
