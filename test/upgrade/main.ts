@@ -1,5 +1,5 @@
 /**
- * `npx node test/upgrade/main.ts [--level LEVEL] [--base REVISION]` upgrades a cluster from an older release to this one, one broker at a
+ * `node test/upgrade/main.ts [--level LEVEL] [--base REVISION]` upgrades a cluster from an older release to this one, one broker at a
  * time and under load. One broker is downgraded along the way, and then the feature level is finalized. Clients of both releases produce
  * and consume throughout. At the end, all records are read back and checked. Exits with 1 on any anomaly, if a step fails, or if the older
  * release is unavailable.

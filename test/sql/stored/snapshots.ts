@@ -1,6 +1,6 @@
 /**
  * A snapshot has a persistent query's plan, its stores after some records, and what it writes for the next ones. Later releases must go
- * on from it with the same results. `npx node test/sql/stored/snapshots.ts` prints snapshots of today's plans. Save them as a new file when
+ * on from it with the same results. `node test/sql/stored/snapshots.ts` prints snapshots of today's plans. Save them as a new file when
  * a plan gains a kind of step, and never change an old file.
  */
 import { toBase64 } from '../../../src/base/base64.ts';
