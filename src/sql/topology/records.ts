@@ -11,6 +11,7 @@ import { withNullBytes } from '../formats/absent-bytes.ts';
 import { changeKeyReader } from '../formats/changes/keys.ts';
 import { changeValueReader, withoutChangeEvents } from '../formats/changes/values.ts';
 import { openGuessedReader, openReader } from '../formats/index.ts';
+import { JsonNulls } from '../formats/json-nulls.ts';
 import type { FieldListener, Reader, Registry } from '../formats/layout.ts';
 import { timestampParser } from '../functions/times/index.ts';
 import type { DialectName, Row, Value } from '../types.ts';
@@ -107,6 +108,7 @@ export class RowDecoder {
    */
   readonly #scattered: readonly number[] | undefined;
   readonly #headers: readonly (readonly [index: number, name: string | undefined])[];
+  readonly #jsonNulls: JsonNulls | undefined;
   readonly #time: { readonly index: number; readonly read: (value: Value) => number } | undefined;
 
   /** Opens a decoder. `needed` has the indexes of the columns that will be read, and defaults to all. */
@@ -168,6 +170,7 @@ export class RowDecoder {
     this.#scattered = places.every((place, at) => place === this.#first + this.#keyCount + at) ? undefined : places;
     const headers = columnIndexesOf(source, 'header').filter((place) => needed?.includes(place) ?? true);
     this.#headers = headers.map((place) => [place, source.columns[place - this.#first]?.header]);
+    this.#jsonNulls = JsonNulls.of(layoutOf(source, 'value'), (at) => places[at] as number);
     this.#time = source.timestamp && { index: timeIndexOf(source), read: timeReaderOf(source.timestamp) };
     this.load = key.load === undefined && value.load === undefined ? undefined : this.#load.bind(this);
   }
@@ -188,6 +191,7 @@ export class RowDecoder {
     const isOutdated = generation !== undefined && isSuperseded(record.headers, generation);
     const hasRow = record.value !== null && !isOutdated && this.#readValue(record.value, row);
     if (key === null && record.value !== null && this.source.capture !== undefined) throw markAsKeyError(new RowError(EVENT_WITHOUT_KEY));
+    if (hasRow) this.#jsonNulls?.restore(row, record.headers);
     const { missingColumn } = this.#misfits;
     if (missingColumn !== undefined) this.#schemas?.onMissingColumn(this.source.topic, partition, record.offset, missingColumn);
     for (const [index, name] of this.#headers) row[index] = headerValueOf(record.headers, name);

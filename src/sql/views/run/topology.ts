@@ -13,6 +13,7 @@ import { layoutOf, type Source } from '../../catalog/source.ts';
 import { writerOf } from '../../catalog/view-records.ts';
 import type { Runtime } from '../../expressions/checked.ts';
 import { openWriter } from '../../formats/index.ts';
+import { JsonNulls } from '../../formats/json-nulls.ts';
 import type { Plan } from '../../plan/steps.ts';
 import { policiesOf } from '../../topology/error-policy.ts';
 import { compileRow } from '../../topology/evaluation.ts';
@@ -132,9 +133,10 @@ function createStatefulOperator(step: StatefulStep, context: OperatorContext, pa
 async function openViewTopic(plan: ViewPlan, sink: Source, codec: Codec<ResultRows>, options: BuildOptions): Promise<ViewTopic> {
   const { application, registry, signal, host, isLive = () => true } = options;
   const keys = recordKeysOf(sink, plan.keyColumns, host);
-  const writeValue = await openWriter(layoutOf(sink, 'value'), registry, signal);
+  const layout = layoutOf(sink, 'value');
+  const writeValue = await openWriter(layout, registry, signal);
   const headers = [{ key: VIEW_HEADER, value: bytesOf(writerOf(application)) }, ...columnHeadersOf(sink, plan)];
-  return { name: sink.topic, keys, codec, writeValue, headers, isLive };
+  return { name: sink.topic, keys, codec, writeValue, headers, jsonNulls: JsonNulls.of(layout), isLive };
 }
 
 /** `parent` passes on the input of `grouping`, or without one the view's rows. */
