@@ -201,6 +201,17 @@ it('takes neither markers nor aborted records for lag or for a loss', async () =
   expect(await findings()).toMatchObject([{ kind: 'group-out-of-range', severity: 'notice' }]);
 });
 
+it('counts no marker as lag when the backlog is partly in a segment and partly in memory', async () => {
+  const { client, producer, send, commit, pass, admin } = await start();
+  await send(3);
+  await commit('billing', 0);
+  await pass(1);
+  await producer.transaction((tx) => tx.send('orders', { value: 'x' }));
+  // A reader gets the record only once its marker is committed.
+  for await (const record of client.consumer({ topics: ['orders'], from: 'beginning' })) if (record.offset === 3) break;
+  expect(await admin.groups.lag('billing')).toMatchObject([{ end: 5, lag: 4 }]);
+});
+
 it('ignores an open transaction, and a topic that the members no longer consume', async () => {
   const { send, commit, admin, consumer, pass, kinds, producer } = await start();
   await send(3);

@@ -80,12 +80,29 @@ export async function recordTimes(
 /** Counts the offsets of markers and aborted records from `offset` on. `first` is the offset of the first record. */
 async function countSkipped(partition: Partition, offset: number, first: number): Promise<number> {
   if (partition.state.producers?.transactions === undefined) return 0;
-  const before = Math.max(0, first - Math.max(offset, partition.logStartOffset));
-  if (partition.tiered.isRemote(first)) return before;
-  const run = await partition.log.read(first, partition.highWatermark, COUNTED_BYTES).catch(ignoreOperatingError);
-  const headers = run?.chunks.flatMap(splitBatches).map((batch) => readBatchHeader(batch)) ?? [];
-  run?.release?.();
-  return headers.reduce((sum, each) => (each.isControl || isAborted(partition, each) ? sum + each.recordCount : sum), before);
+  let skipped = Math.max(0, first - Math.max(offset, partition.logStartOffset));
+  if (partition.tiered.isRemote(first)) return skipped;
+  const end = partition.highWatermark;
+  let from = first;
+  let bytesLeft = COUNTED_BYTES;
+  // One read ends where a segment does, or where the entries in memory begin.
+  while (from < end && bytesLeft > 0) {
+    const run = await readHeaders(partition, from, end, bytesLeft);
+    if (run === undefined || run.bytes === 0) break;
+    for (const header of run.headers) if (header.isControl || isAborted(partition, header)) skipped += header.recordCount;
+    from = run.nextOffset;
+    bytesLeft -= run.bytes;
+  }
+  return skipped;
+}
+
+/** Reads the headers of about `maxBytes` of batches. Returns undefined if the log was closed or truncated meanwhile. */
+async function readHeaders(partition: Partition, from: number, end: number, maxBytes: number) {
+  const run = await partition.log.read(from, end, maxBytes).catch(ignoreOperatingError);
+  if (run === undefined) return undefined;
+  const headers = run.chunks.flatMap(splitBatches).map((batch) => readBatchHeader(batch));
+  run.release?.();
+  return { headers, bytes: run.bytes, nextOffset: run.nextOffset };
 }
 
 function isAborted(
@@ -110,18 +127,15 @@ export async function nextBatch(
     from = Math.max(from, partition.logStartOffset);
     if (from >= end) return 'none';
     if (partition.tiered.isRemote(from)) return { offset: from, timeMs: partition.tiered.estimatedTime(from) };
-    const run = await partition.log.read(from, end, reads === 0 ? 1 : BYTES_AFTER_MARKER).catch(ignoreOperatingError);
+    const run = await readHeaders(partition, from, end, reads === 0 ? 1 : BYTES_AFTER_MARKER);
     if (run === undefined) break;
-    const headers = run.chunks.flatMap(splitBatches).map((batch) => readBatchHeader(batch));
-    run.release?.();
-    const first = headers.find((each) => !each.isControl && each.recordCount > 0 && !(skipAborted && isAborted(partition, each)));
+    const first = run.headers.find((each) => !each.isControl && each.recordCount > 0 && !(skipAborted && isAborted(partition, each)));
     if (first !== undefined) return { offset: Math.max(from, first.baseOffset), timeMs: first.maxTimestamp };
     from = run.bytes === 0 ? end : run.nextOffset;
   }
   return undefined;
 }
 
-/** Turns an operating error of a read, such as a log that was closed or truncated meanwhile, into undefined. */
 function ignoreOperatingError(error: unknown): undefined {
   if (!(error instanceof FlotillaError)) throw error;
 }
