@@ -7,8 +7,6 @@ import { root } from './repository.ts';
 const path = join(root, 'package.json');
 const read = () => JSON.parse(readFileSync(path, 'utf8')) as Record<string, unknown>;
 
-const { optionalDependencies } = read();
 const built = await buildFullPackage();
 cpSync(built, root, { recursive: true });
-// npm has already resolved the dependencies, including Node 26.
-writeFileSync(path, JSON.stringify({ ...read(), optionalDependencies, files: readdirSync(built) }, null, 2));
+writeFileSync(path, JSON.stringify({ ...read(), files: readdirSync(built) }, null, 2));

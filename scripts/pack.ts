@@ -30,7 +30,6 @@ interface Manifest {
   readonly bugs?: unknown;
   readonly exports: Readonly<Record<string, string>>;
   readonly dependencies: Readonly<Record<string, string>>;
-  readonly optionalDependencies: Readonly<Record<string, string>>;
   readonly peerDependencies: Readonly<Record<string, string>>;
 }
 
@@ -86,8 +85,8 @@ function optionalPeerFields(others: Readonly<Record<string, string | undefined>>
 }
 
 function manifestOfClient(): unknown {
-  const dependencies = { ...project.dependencies, ...project.optionalDependencies };
-  const peers = ['lz4-napi', 'snappy', 'avsc', 're2js'];
+  const { dependencies } = project;
+  const peers = ['lz4-napi', 'snappy', 're2js'];
   return {
     name: '@flotilla/client',
     description: 'The client of Flotilla: produce, consume, administer.',
@@ -112,7 +111,7 @@ function writeManual(directory: string): void {
 }
 
 function manifestOfWhole(): unknown {
-  const { name, description, dependencies, optionalDependencies } = project;
+  const { name, description, dependencies } = project;
   return {
     name,
     description,
@@ -121,7 +120,6 @@ function manifestOfWhole(): unknown {
     bin: { flotilla: 'bin/flotilla.js' },
     ...entryPointFields(ENTRY_POINTS),
     dependencies,
-    optionalDependencies: { avsc: optionalDependencies['avsc'] },
     ...optionalPeerFields(),
   };
 }
@@ -162,7 +160,7 @@ async function buildClient(): Promise<string> {
 function copyWithoutTypes(from: string, folder: string): void {
   for (const entry of readdirSync(from, { recursive: true, encoding: 'utf8' })) {
     // npm installs a library into a connector's own folder if the root has another version of it.
-    if (entry.includes('node_modules') || !/\.(?:ts|html|css|svg)$|(?:package|connector)\.json$/.test(entry)) continue;
+    if (entry.includes('node_modules') || !/\.(?:ts|html|css|svg)$|package\.json$/.test(entry)) continue;
     const text = readFileSync(join(from, entry), 'utf8');
     const to = join(whole, folder, entry.replace(/\.ts$/, '.js'));
     mkdirSync(dirname(to), { recursive: true });

@@ -1,4 +1,4 @@
-/** Fails if the `.proto` files would break a program that was generated from an earlier version of them. */
+/** Fails if the `.proto` files would break a program that was generated from those of the previous release. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { checkOut } from '../test/upgrade/base.ts';
 import { root, tool } from './repository.ts';
 
-/** The commit to compare with. It passed this check itself, so it stands for the earlier ones. Move it on when the files have grown. */
-const BASE = '90637509a02c2ad2eef41aefdafd4d8fc9aa0a11';
+/** The previous release. */
+const BASE = 'a01e9643c4e159619361289d72900b0bb44426c7';
 
 using directory = mkdtempDisposableSync(join(tmpdir(), 'flotilla-proto-'));
 const [node = '', ...buf] = tool('@bufbuild/buf', 'buf');

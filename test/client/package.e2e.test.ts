@@ -100,11 +100,11 @@ async function fillAndRead(wide) {
   let left = results.length;
   for await (const _ of client.consumer({ topics: [wide], from: 'beginning' })) if (--left === 0) return;
 }
-// Neither avsc nor re2js is installed here.
+// re2js is not installed here.
 await client.producer().send(defineTopic(topic, { value: jsonSchema({ type: 'object' }) }), { value: {} });
 await client.producer().send(defineTopic(topic, { value: avro('"int"', { subject: 'number' }) }), { value: 1 });
-const missing = await Promise.resolve().then(() => avro('"int"', { avsc: {} })).catch((thrown) => thrown);
-if (!missing.message.includes('npm install avsc')) throw missing;
+const missing = await Promise.resolve().then(() => jsonSchema({ pattern: 'a' })).catch((thrown) => thrown);
+if (!missing.message.includes('npm install re2js')) throw missing;
 const error = await client.admin.deleteTopic('no-such-topic').catch((thrown) => thrown);
 if (!(error instanceof FlotillaError) || error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
 await client.close();

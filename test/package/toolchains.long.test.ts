@@ -113,7 +113,7 @@ describe.each([client, whole])('$name', ({ name, sdk, archive, project }) => {
   test('the SDK and its schemas run from one file of esbuild, with the optional packages that were installed', () => {
     const folder = bundled(project, 'sdk.mjs', '--platform=node');
     if (name === client.name) expect(run(folder, 'node', 'main.js', ...brokerAndName())).toBe('sdk: 1,2,3\n');
-    else expect(run(folder, 'node', 'main.js', ...brokerAndName(), 'optional')).toBe('sdk: 1,2,3,4,5\n');
+    else expect(run(folder, 'node', 'main.js', ...brokerAndName(), 'optional')).toBe('sdk: 1,2,3,4\n');
   });
 
   test('a bundle for web pages has one copy of the SDK', () => {

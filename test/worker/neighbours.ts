@@ -54,7 +54,11 @@ export const FAULTS = {
 
 /** Writes a folder of shipped connectors, and returns it. */
 export function shippedIn(directory: TemporaryDirectory): string {
-  writeFiles(directory.join('shipped'), { 'package.json': { type: 'module' }, 'actor/connector.json': {}, 'actor/index.ts': ACTOR });
+  writeFiles(directory.join('shipped'), {
+    'package.json': { type: 'module' },
+    'actor/package.json': { type: 'module' },
+    'actor/index.ts': ACTOR,
+  });
   symlinkSync(join(SHIPPED, 'file'), directory.join('shipped/file'), 'junction');
   return directory.join('shipped');
 }

@@ -61,7 +61,7 @@ export interface Survivor {
   /** The highest index that is known to be committed. */
   readonly commitIndex: number;
   /** False if part of the write-ahead log is corrupt and the entries after it are lost. */
-  readonly whole: boolean;
+  readonly intact: boolean;
   readonly controllers: readonly BrokerId[];
   readonly topics: number;
 }
@@ -121,7 +121,7 @@ export class StoppedController {
       lastIndex: index,
       lastTerm: term,
       commitIndex: Math.max(opened.hardState.commit, opened.log.lastIndex),
-      whole: opened.whole,
+      intact: opened.whole,
       controllers: (image.controllers?.voters ?? identity.controllerVoters ?? []).map(({ brokerId }) => brokerId),
       topics: image.topics.size,
     };

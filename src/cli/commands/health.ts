@@ -52,8 +52,7 @@ export async function clusterHealth(session: Session, options: HealthOptions): P
   for await (const result of looks) {
     ({ status } = result);
     if (options.watch === true && session.streams.stdout.isTTY === true && !session.json) session.streams.stdout.write(CLEAR);
-    // `mend` is the deprecated name of `remedy`.
-    if (session.json) await session.out.json('reason' in result ? { ...result, mend: result.remedy } : result);
+    if (session.json) await session.out.json(result);
     else await session.out.line(healthScreen(result, session.colour));
   }
   session.exitCode = healthExit[status];

@@ -157,8 +157,6 @@ function describeReplica(replica: StoredReplica, name: string) {
     group: formatGroupKey(group),
     replicaId,
     intact: wal?.whole ?? false,
-    /** @deprecated Use `intact`. */
-    whole: wal?.whole ?? false,
     term: wal?.hardState.term ?? 0,
     vote: wal?.hardState.vote ?? 0,
     commitIndex: wal?.hardState.commit ?? 0,

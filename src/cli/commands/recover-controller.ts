@@ -40,20 +40,19 @@ async function recoverFrom(session: Session, options: RecoverOptions, config: Br
       if (options.yes !== true) await confirm(session, survivor);
       await stopped.recover(Date.now());
     }
-    // `whole` is the deprecated name of `intact`.
-    if (session.json) await session.out.json({ ...survivor, intact: survivor.whole, recovered });
+    if (session.json) await session.out.json({ ...survivor, recovered });
     else await session.out.line(recovered ? nextSteps(survivor) : advice(survivor));
   } finally {
     await stopped.close();
   }
 }
 
-function describe({ brokerId, clusterId, lastIndex, lastTerm, commitIndex, whole, controllers, topics }: Survivor): string {
+function describe({ brokerId, clusterId, lastIndex, lastTerm, commitIndex, intact, controllers, topics }: Survivor): string {
   const known = `known to be committed up to ${integerText(commitIndex)}`;
   return [
     `Broker ${brokerId} is a controller of cluster ${clusterId}. The controllers are ${controllers.join(', ')}.`,
     `Its metadata log ends in term ${lastTerm} at entry ${integerText(lastIndex)} (${known}) and has ${count(topics, 'topic')}.`,
-    ...(whole ? [] : ['Part of its write-ahead log is damaged. Another survivor may have more data.']),
+    ...(intact ? [] : ['Part of its write-ahead log is damaged. Another survivor may have more data.']),
   ].join('\n');
 }
 

@@ -269,13 +269,13 @@ export class Admin {
    * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_PARTITIONS (fewer than it has), INVALID_REPLICATION_FACTOR,
    *   INVALID_REQUEST (the topic is compacted and has records, and `force` is not set), UNSUPPORTED_VERSION
    */
-  createPartitions(topic: string, partitions: number, options?: CreatePartitionsOptions): Promise<void> {
-    return this.#createPartitions('createPartitions', topic, partitions, options);
-  }
-
-  /** @deprecated Use {@link createPartitions}. */
-  growTopic(topic: string, partitions: number, options?: TopicChangeOptions): Promise<void> {
-    return this.#createPartitions('growTopic', topic, partitions, options);
+  async createPartitions(topic: string, partitions: number, options?: CreatePartitionsOptions): Promise<void> {
+    const { topicId, force = false, ...call } = this.#read('createPartitions', options, { ...operateTopicReads, force: flag });
+    const value = { topic: topicName(topic, 'topic'), topicId: idToWire(topicId), partitions: partitionCount(partitions, 'partitions') };
+    await operate(this.#changes, { case: 'growTopic', value: { ...value, force } }, call);
+    // Let this client's producers and consumers see the new partitions at once.
+    const { metadata } = this.#cluster;
+    if (metadata.cached(topic) !== undefined) await metadata.refresh().catch(() => {});
   }
 
   /**
@@ -687,7 +687,7 @@ export class Admin {
   /** Returns each broker's release, feature levels and disk state, without its replicas. A broker that does not respond has an error. */
   async brokerReports(options?: CallOptions): Promise<readonly BrokerReportResult[]> {
     const { brokers } = await fetchClusterReport(this.#cluster, { replicas: false }, this.#read('brokerReports', options, callReads));
-    return brokers.map((broker) => ({ ...broker, report: broker.told }));
+    return brokers;
   }
 
   /**
@@ -697,16 +697,6 @@ export class Admin {
    */
   async survey(options?: CallOptions): Promise<Survey> {
     return Survey.begin(this.#cluster, this.#read('survey', options, callReads));
-  }
-
-  /** Implements `createPartitions` and `growTopic`. `name` is the method that the caller used, for error messages. */
-  async #createPartitions(name: string, topic: string, partitions: number, options: unknown): Promise<void> {
-    const { topicId, force = false, ...call } = this.#read(name, options, { ...operateTopicReads, force: flag });
-    const value = { topic: topicName(topic, 'topic'), topicId: idToWire(topicId), partitions: partitionCount(partitions, 'partitions') };
-    await operate(this.#changes, { case: 'growTopic', value: { ...value, force } }, call);
-    // Let this client's producers and consumers see the new partitions at once.
-    const { metadata } = this.#cluster;
-    if (metadata.cached(topic) !== undefined) await metadata.refresh().catch(() => {});
   }
 
   #read<Options extends object>(call: string, options: unknown, reads: OptionReaders<Options>): Partial<Options> {

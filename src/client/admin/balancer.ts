@@ -20,7 +20,7 @@ export async function balancerStatus(cluster: Cluster, options: CallOptions): Pr
   const reports = reportsOf(clusterReport);
   const report = newestBalancerReport(reports);
   if (report !== undefined) return withMoves(report, await listReassignments(cluster, [], options));
-  const refusal = clusterReport.brokers.map(({ told }) => told).find((told) => told instanceof FlotillaError);
+  const refusal = clusterReport.brokers.map(({ report }) => report).find((report) => report instanceof FlotillaError);
   if (reports.size === 0 && refusal !== undefined) throw refusal;
   const controller = [...reports].find(([brokerId, { controllerId }]) => brokerId === controllerId)?.[1];
   if (controller !== undefined && (controller.features?.max ?? 0) < FIRST_BALANCER_LEVEL) {

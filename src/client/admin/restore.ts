@@ -173,7 +173,7 @@ export async function restorePartition(cluster: Cluster, plan: unknown, given: u
 /** Refuses a cluster whose controller may be of an earlier release, which would ignore the time and restore the newest backup. */
 async function checkTimesAreKnown(cluster: Cluster, { signal }: CallOptions): Promise<void> {
   const { brokers } = await fetchClusterReport(cluster, { replicas: false }, { signal });
-  const { finalized = 0 } = featuresOf(brokers.map((broker) => ({ ...broker, report: broker.told })));
+  const { finalized = 0 } = featuresOf(brokers);
   if (finalized >= FIRST_BALANCER_LEVEL) return;
   const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
   throw new FlotillaError('UNSUPPORTED_VERSION', `Restoring to an earlier time needs feature level ${FIRST_BALANCER_LEVEL}. ${advice}`);

@@ -1,7 +1,7 @@
 /** Findings from the balancer's report: repairs that are not possible, and the mode of an upgraded cluster. */
 import { BALANCER_MODE, type BlockedMoves } from '../../base/balancer-status.ts';
 import { describeBlockedMoves } from '../../base/blocked-moves.ts';
-import type { Finding, Severity } from './findings.ts';
+import type { HealthFinding, Severity } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 const kindsByReason: Readonly<Partial<Record<BlockedMoves['reason'], string>>> = {
@@ -11,7 +11,7 @@ const kindsByReason: Readonly<Partial<Record<BlockedMoves['reason'], string>>> =
   'full-disk': 'disk-relief-blocked',
 };
 
-export function balancerFindings({ balancer }: HealthView): Finding[] {
+export function balancerFindings({ balancer }: HealthView): HealthFinding[] {
   if (balancer === undefined) return [];
   const findings = balancer.blocked.flatMap(blockedFindings);
   if (balancer.mode === 'repair' && balancer.isDefaultMode) {
@@ -28,7 +28,7 @@ export function balancerFindings({ balancer }: HealthView): Finding[] {
   return findings;
 }
 
-function blockedFindings(blocked: BlockedMoves): Finding[] {
+function blockedFindings(blocked: BlockedMoves): HealthFinding[] {
   const { reason, cause, count, partitions, brokers } = blocked;
   // Skip the causes that the findings about offline partitions and about down brokers already explain.
   if (cause === 'no-majority' || (cause === 'broker-unavailable' && reason === 'lost-replica')) return [];

@@ -57,7 +57,7 @@ export async function fetchClusterReport(
       machine: machine === '' ? undefined : machine,
       alive: alive.get(brokerId) ?? wasAlive,
       ...(dedicatedController && { dedicatedController }),
-      told: reported[at] as BrokerReport | FlotillaError,
+      report: reported[at] as BrokerReport | FlotillaError,
     }));
     const channels = answered.map(({ address }) => cluster.channels.get(address));
     const known = replicas ? await fetchTopics(channels, noReportsError(reported), signal) : { topics: [], moves: [] };

@@ -9,7 +9,7 @@ import type { StoreHealth } from '../../contracts/tiers.ts';
 import { balancerFindings } from './balancer.ts';
 import { brokerFindings } from './brokers.ts';
 import { connectionFindings } from './connections.ts';
-import { type Finding, type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
+import { type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
 import { flawFindings } from './flaws.ts';
 import { linkFindings } from './links.ts';
 import { loadFindings } from './load.ts';
@@ -71,19 +71,19 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     clusterId: report.clusterId,
     controllerId: view.controllerId,
     featureLevel: view.featureLevel,
-    findings: findings.map((each) => ({ ...each, mend: each.remedy })),
+    findings,
     brokers: report.brokers.map((broker) => view.brokerHealth(broker)),
     topics: report.topics.length,
-    partitions: { ...view.partitions, whole: view.partitions.healthy, untold: view.partitions.unknown },
+    partitions: view.partitions,
     ...(store !== undefined && { store }),
   };
 }
 
 const severities: readonly Severity[] = ['unavailable', 'degraded', 'notice'];
 
-function conditionFindings(view: HealthView): Finding[] {
+function conditionFindings(view: HealthView): HealthFinding[] {
   const { conditions: tallies, notPreferred } = view;
-  const findings: Finding[] = [];
+  const findings: HealthFinding[] = [];
   for (const status of conditions) {
     const tally = tallies.get(status);
     if (status === 'healthy' || tally === undefined || tally.count === 0) continue;
@@ -120,7 +120,7 @@ function remedyFor(status: Exclude<PartitionStatus, 'healthy'>, view: HealthView
  * Reports topics that reject records because they have fewer replicas than min.insync.replicas, which no returning broker would fix. This
  * affects recovered partitions, and those that an older release leads.
  */
-function unwritableFindings({ unwritable, dataBrokers }: HealthView): Finding[] {
+function unwritableFindings({ unwritable, dataBrokers }: HealthView): HealthFinding[] {
   const [first] = unwritable;
   if (first === undefined) return [];
   const [topic, { replicas, minInsync }] = first;
@@ -136,7 +136,7 @@ function unwritableFindings({ unwritable, dataBrokers }: HealthView): Finding[] 
   return [{ kind: 'unwritable', severity: 'unavailable', message, remedy, count, named }];
 }
 
-function troubleFindings({ reports }: HealthView): Finding[] {
+function troubleFindings({ reports }: HealthView): HealthFinding[] {
   const tallies = new Map<ReplicaTroubleKind, Tally>();
   const tallyOf = (kind: ReplicaTroubleKind) => {
     const tally = tallies.get(kind) ?? new Tally();
@@ -157,7 +157,7 @@ function troubleFindings({ reports }: HealthView): Finding[] {
   });
 }
 
-function moveFindings({ report: { moves } }: HealthView): Finding[] {
+function moveFindings({ report: { moves } }: HealthView): HealthFinding[] {
   if (moves.length === 0) return [];
   const named = moves
     .slice(0, MAX_NAMED)
@@ -176,7 +176,7 @@ function moveFindings({ report: { moves } }: HealthView): Finding[] {
 }
 
 /** Reports partitions that were recovered with data loss. It does so while the topic exists, so that users can explain missing records. */
-function lossFindings({ report: { topics } }: HealthView): Finding[] {
+function lossFindings({ report: { topics } }: HealthView): HealthFinding[] {
   const tally = new Tally();
   for (const { name, partitions } of topics) {
     for (const { partition, recoveries } of partitions) {

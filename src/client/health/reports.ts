@@ -207,12 +207,7 @@ export interface BrokerReportResult {
   readonly dedicatedController?: boolean | undefined;
   /** The broker's report, or an error if it did not respond. */
   readonly report: BrokerReport | FlotillaError;
-  /** @deprecated Use `report`. */
-  readonly told: BrokerReport | FlotillaError;
 }
-
-/** A registered broker with its health report, or the error of asking for it, in `told`. */
-export type BrokerAnswer = Omit<BrokerReportResult, 'report'>;
 
 /** All reports on a cluster, collected at about the same time. */
 export interface ClusterReport {
@@ -223,5 +218,5 @@ export interface ClusterReport {
   /** The open transactions that the caller may describe. Undefined if the coordinators were not asked. */
   readonly transactions?: readonly TransactionDescription[] | undefined;
   /** All registered brokers, sorted by id. */
-  readonly brokers: readonly BrokerAnswer[];
+  readonly brokers: readonly BrokerReportResult[];
 }

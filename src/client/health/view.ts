@@ -3,7 +3,7 @@ import type { BalancerReport } from '../../base/balancer-status.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { Tally } from './findings.ts';
 import { metadataHealth, type PartitionHealth, type PartitionStatus, partitionHealths, type Reports, reportsOf } from './partitions.ts';
-import type { BrokerAnswer, BrokerReport, ClusterReport, DiskReport } from './reports.ts';
+import type { BrokerReport, BrokerReportResult, ClusterReport, DiskReport } from './reports.ts';
 
 export interface BrokerHealth {
   readonly brokerId: number;
@@ -79,7 +79,7 @@ export class HealthView {
   }
 
   /** All brokers but the dedicated controllers. */
-  get dataBrokers(): BrokerAnswer[] {
+  get dataBrokers(): BrokerReportResult[] {
     return this.report.brokers.filter(({ dedicatedController }) => !dedicatedController);
   }
 
@@ -110,7 +110,7 @@ export class HealthView {
     return newest?.brokers.find((broker) => broker.brokerId === brokerId)?.state ?? 'active';
   }
 
-  brokerHealth({ brokerId, address, rack, machine, alive, told: reported }: BrokerAnswer): BrokerHealth {
+  brokerHealth({ brokerId, address, rack, machine, alive, report: reported }: BrokerReportResult): BrokerHealth {
     const leaders = this.leaders.get(brokerId) ?? 0;
     const replicas = this.replicas.get(brokerId) ?? 0;
     const broker = {

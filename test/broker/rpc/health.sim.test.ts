@@ -51,7 +51,7 @@ async function untilStatus(status: ClusterHealth['status'], withinMs = 20_000): 
 describe('with all brokers up', () => {
   it('the cluster is healthy, and each broker reports its own state', async () => {
     const health = await untilStatus('healthy');
-    expect(health).toMatchObject({ featureLevel: FEATURE_LEVEL, topics: 2, partitions: { total: 14, whole: 14 } });
+    expect(health).toMatchObject({ featureLevel: FEATURE_LEVEL, topics: 2, partitions: { total: 14, healthy: 14 } });
     expect(health.brokers.map(({ brokerId, state, release, features }) => ({ brokerId, state, release, features }))).toEqual(
       [1, 2, 3].map((brokerId) => ({ brokerId, state: 'ready', release: RELEASE, features: { min: 1, max: FEATURE_LEVEL } })),
     );
@@ -79,12 +79,12 @@ describe('with all brokers up', () => {
 
   it('the brokers’ own reports can be fetched separately', async () => {
     const answers = await world.settle(world.client.admin.brokerReports());
-    for (const { told } of answers) expect(told).toMatchObject({ release: RELEASE, notReady: [], incarnation: expect.any(Number) });
+    for (const { report } of answers) expect(report).toMatchObject({ release: RELEASE, notReady: [], incarnation: expect.any(Number) });
   });
 
   it('brokers of an older release are judged by their replicas', async () => {
     const health = await look(older);
-    expect(health).toMatchObject({ status: 'healthy', featureLevel: undefined, partitions: { total: 14, whole: 14 } });
+    expect(health).toMatchObject({ status: 'healthy', featureLevel: undefined, partitions: { total: 14, healthy: 14 } });
     for (const { state, release } of health.brokers) expect({ state, release }).toEqual({ state: 'ready', release: undefined });
   });
 });
@@ -99,7 +99,7 @@ describe('with a broker down', () => {
     expect(health.status).toBe('degraded');
     expect(kindsOf(health)).toEqual(expect.arrayContaining(['under-replicated', 'broker-down']));
     const down = health.findings.find(({ kind }) => kind === 'broker-down');
-    expect(down).toMatchObject({ message: 'Broker 3 is down.', mend: expect.stringContaining('The cluster needs another broker') });
+    expect(down).toMatchObject({ message: 'Broker 3 is down.', remedy: expect.stringContaining('The cluster needs another broker') });
     expect(health.brokers[2]).toMatchObject({ state: 'down', leaders: 0 });
     const byOlder = await look(older);
     expect(byOlder.status).toBe(health.status);

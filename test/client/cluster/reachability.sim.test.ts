@@ -123,11 +123,11 @@ describe('an unreachable advertised address', () => {
     const client = await outside();
     const { admin } = client;
     const reports = await wait(admin.brokerReports());
-    expect(reports.map(({ told }) => told instanceof UnreachableBrokerError)).toEqual([false, true, false]);
+    expect(reports.map(({ report }) => report instanceof UnreachableBrokerError)).toEqual([false, true, false]);
     const { status, findings } = await wait(admin.clusterHealth());
     expect(status).toBe('degraded');
-    const { message, mend } = findings.find(({ kind }) => kind === 'broker-unreachable') ?? {};
-    expect(`${message} ${mend}`).toBe(saying(2));
+    const { message, remedy } = findings.find(({ kind }) => kind === 'broker-unreachable') ?? {};
+    expect(`${message} ${remedy}`).toBe(saying(2));
     const { silent } = await wait(admin.describeRaftGroup('metadata'));
     expect(silent.map(({ brokerId, error }) => [brokerId, error.message])).toEqual([[2, saying(2)]]);
     expect((await wait(admin.scrub({ now: false }))).map(({ error }) => error?.message)).toEqual([undefined, saying(2), undefined]);

@@ -72,7 +72,8 @@ export function cluster({ silent = {}, report, replica, topics = [orders], moves
       address: `b${brokerId}:9400`,
       rack: undefined,
       alive: silent[brokerId] !== 'dead',
-      told: silent[brokerId] === undefined ? told(brokerId) : new FlotillaError('NETWORK_EXCEPTION', `b${brokerId}:9400 can't be reached`),
+      report:
+        silent[brokerId] === undefined ? told(brokerId) : new FlotillaError('NETWORK_EXCEPTION', `b${brokerId}:9400 can't be reached`),
     })),
   };
 }

@@ -42,7 +42,7 @@ describe('a report', () => {
     const { admin } = await brokers.client();
     const [answer] = await brokers.settle(admin.brokerReports());
     expect(answer).toMatchObject({ brokerId: 1, address: 'b1:9400', rack: undefined, alive: true });
-    expect(answer?.told).toMatchObject({
+    expect(answer?.report).toMatchObject({
       release: '1.2.0',
       incarnation: 4,
       features: { min: 1, max: 5 },
@@ -75,14 +75,14 @@ describe('a report', () => {
     const brokers = new ScriptedBrokers(1);
     brokers.answer(method.health, { brokerId: 1, disk: { room } });
     const { admin } = await brokers.client();
-    expect((await brokers.settle(admin.brokerReports()))[0]?.told).toMatchObject({ disk: { room: said } });
+    expect((await brokers.settle(admin.brokerReports()))[0]?.report).toMatchObject({ disk: { room: said } });
   });
 
   it('leaves the disk, scrub, clock and quorum recovery undefined if the broker omits them', async () => {
     const brokers = new ScriptedBrokers(1);
     brokers.answer(method.health, { brokerId: 1 });
     const { admin } = await brokers.client();
-    const told = (await brokers.settle(admin.brokerReports()))[0]?.told as BrokerReport;
+    const told = (await brokers.settle(admin.brokerReports()))[0]?.report as BrokerReport;
     expect([told.disk, told.scrub, told.clockAheadMs, told.quorumRecoveredOn]).toEqual([undefined, undefined, undefined, undefined]);
   });
 
@@ -97,7 +97,7 @@ describe('a report', () => {
     brokers.answer(method.health, (_request, broker) => (broker === 2 ? { error: refusal('STORAGE_ERROR', 'its disk') } : { brokerId: 1 }));
     const { admin } = await brokers.client();
     const answers = await brokers.settle(admin.brokerReports());
-    expect(answers.map(({ brokerId, rack, told }) => [brokerId, rack, told instanceof FlotillaError && told.message])).toEqual([
+    expect(answers.map(({ brokerId, rack, report }) => [brokerId, rack, report instanceof FlotillaError && report.message])).toEqual([
       [1, 'a', false],
       [2, undefined, 'its disk'],
       [
@@ -166,7 +166,7 @@ describe('the health of a cluster', () => {
       controllerId: 1,
       topics: 1,
       status: 'unavailable',
-      partitions: { total: 4, whole: 1, 'under-replicated': 1, leaderless: 1, refusing: 1 },
+      partitions: { total: 4, healthy: 1, 'under-replicated': 1, leaderless: 1, refusing: 1 },
     });
     expect(health.findings.map(({ kind, named }) => [kind, named[0]])).toEqual([
       ['leaderless', 'orders/1'],

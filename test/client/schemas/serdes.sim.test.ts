@@ -160,16 +160,6 @@ describe('avro', () => {
     await expect(send(name, avro(schema), { ...readable, price: 2 ** 50 + 0.75 })).rejects.toThrow('may have been rounded');
   });
 
-  test("still converts with avsc if it is given avsc's options", async () => {
-    const name = await newTopic();
-    const schema = order({ name: 'id', type: ['null', 'string'] });
-    const wrapped = avro(schema, { avsc: { wrapUnions: true } });
-    await send(name, wrapped, { id: { string: 'a' } });
-    expect([await values(name, wrapped), await values(name, avro(schema))]).toEqual([[{ id: { string: 'a' } }], [{ id: 'a' }]]);
-    await expect(send(name, wrapped, { id: null, di: 1 })).rejects.toThrow('shop.Order has no field di (its fields are id)');
-    expect(() => avro(schema, { avsc: {}, form: 'readable' })).toThrow('left out if options.avsc is given');
-  });
-
   test('explains invalid arguments', () => {
     expect(() => avro('{')).toThrow(expect.objectContaining({ code: 'INVALID_SCHEMA' }));
     expect(() => avro(v1, { autoRegisterSchemas: false } as never)).toThrow("no field 'autoRegisterSchemas'");
