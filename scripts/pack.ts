@@ -36,6 +36,8 @@ interface Manifest {
 const client = join(root, 'dist/client');
 const whole = join(root, 'dist/flotilla');
 const GRPC = '@grpc/grpc-js';
+/** The SDK uses `@node-rs/crc32` only on Bun and Deno. */
+const CLIENT_DEPENDENCIES = ['@bufbuild/protobuf', GRPC, '@node-rs/crc32', 'lz4-napi', 'snappy'];
 const FLIGHTS = 'cli/demo/flights.ndjson.gz';
 
 const project = readManifest(root);
@@ -86,7 +88,7 @@ function optionalPeerFields(others: Readonly<Record<string, string | undefined>>
 
 function manifestOfClient(): unknown {
   const { dependencies } = project;
-  const peers = ['lz4-napi', 'snappy', 're2js'];
+  const peers = ['re2js'];
   return {
     name: '@flotilla/client',
     description: 'The client of Flotilla: produce, consume, administer.',
@@ -94,10 +96,7 @@ function manifestOfClient(): unknown {
     sideEffects: false,
     engines: { node: '>=20' },
     ...entryPointFields(CLIENT_ENTRY_POINTS),
-    dependencies: {
-      '@bufbuild/protobuf': dependencies['@bufbuild/protobuf'],
-      [GRPC]: dependencies[GRPC],
-    },
+    dependencies: Object.fromEntries(CLIENT_DEPENDENCIES.map((name) => [name, dependencies[name]])),
     ...optionalPeerFields(Object.fromEntries(peers.map((name) => [name, dependencies[name]]))),
   };
 }

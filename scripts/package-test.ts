@@ -128,7 +128,7 @@ async function works(project: string): Promise<void> {
   holds(project, /^typed: function, function, 1\n$/, [process.execPath, 'built/typed.js']);
   holds(project, /^streams: A 3.0\n$/, [process.execPath, 'built/streams.js']);
   holds(project, /^sql: CENTS\n$/, [process.execPath, 'built/sql.js']);
-  holds(project, /^plain: hello, lz4\n$/, [process.execPath, 'plain.js']);
+  holds(project, /^plain: hello\n$/, [process.execPath, 'plain.js']);
   holds(project, /^forms: 11\n$/, [process.execPath, '--no-experimental-require-module', 'forms.js', 'flotilla']);
   holds(project, /^connect: 1\n$/, [process.execPath, 'connector.js']);
   holds(project, /^file-source +source .* yes /m, [process.execPath, COMMAND, 'connect', 'plugins']);

@@ -117,8 +117,6 @@ const BROKER_EVENTS: LogEvents = {
   'certificates.not-loaded': ['warn'],
   /** A state machine's checkpoint does not match its checksum, so the state is rebuilt from the log. Check the disk. */
   'checkpoint.damaged': ['error'],
-  /** The native library for checksums does not load, so the broker computes them in JavaScript. `reason` says what to install. */
-  'checksums.slow': ['warn'],
   /** Compaction could not remove the files of a segment that it did not finish. The next start removes them. */
   'cleaning.output-not-removed': ['warn'],
   /** Compaction could not remove the segments that it replaced. The next start removes them. */
@@ -149,8 +147,6 @@ const BROKER_EVENTS: LogEvents = {
    * `flotilla.job.id.window.ms=0`.
    */
   'compaction.waiting-for-jobs': ['warn'],
-  /** The native library for lz4 or snappy does not load, so that codec runs in JavaScript. `advice` has the cause, and what to install. */
-  'compression.slow': ['warn'],
   /** Dynamic settings changed on this broker. Each field is a key with its new value and source. */
   'config.changed': ['info'],
   /** The configuration contains Kafka settings that have no effect in Flotilla. `reason` lists them with their replacements. */

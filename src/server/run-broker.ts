@@ -8,8 +8,7 @@ import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
 import { NodeDisk } from '../platform/disk/disk.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
-import { nativeCrc, nativeCrcError } from '../platform/native/crc.ts';
-import { explainLoadFailure, logCodecFallbacksTo } from '../platform/native/loading.ts';
+import { crcLibrary, lz4Library, snappyLibrary } from '../platform/native/napi-library.ts';
 import { watchBuffers } from '../platform/process/buffer-watch.ts';
 import { releaseSpareMemory } from '../platform/process/idle-heap.ts';
 import { composeBroker } from './compose.ts';
@@ -66,9 +65,8 @@ export async function runBroker(run: BrokerRun): Promise<void> {
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
   if (config.budgetScale <= COLLECTS_EARLY_SCALE) watchBuffers();
-  if (nativeCrc === undefined)
-    log.warn('checksums.slow', { reason: `Checksums run in JavaScript. ${explainLoadFailure('@node-rs/crc32', nativeCrcError)}` });
-  logCodecFallbacksTo(log);
+  // Refuse to start without these packages. Queues, compaction and lookups by time must be able to read every stored batch.
+  for (const load of [crcLibrary, lz4Library, snappyLibrary]) load();
   try {
     const guard = new HttpGuard(config);
     const probes = await Probes.open(config, guard, supervision?.others);

@@ -8,9 +8,8 @@ import { Client } from '../client/client.ts';
 import type { ClientOptions } from '../client/connect-options.ts';
 import type { Isolation } from '../client/consumer/offsets.ts';
 import { abortable, sleep } from '../client/wait.ts';
-import { nodeCompressions } from '../platform/compression/codecs.ts';
-import { nativeCompressions } from '../platform/compression/native.ts';
-import { nativeCrc32c } from '../platform/crc32c.ts';
+import { allCompressions } from '../platform/compression/all.ts';
+import { crc32c } from '../platform/crc32c.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import { needNode22 } from '../platform/node-version.ts';
 import { nodeAsyncContexts } from '../platform/process/async-context.ts';
@@ -293,7 +292,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   async #connect(options: Omit<ClientOptions, 'bootstrap'> = {}): Promise<Client> {
-    const platform = { compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]), crc32c: nativeCrc32c };
+    const platform = { compression: new CompressionTable(allCompressions), crc32c };
     const client = await Client.open(
       { ...this.world.client(`client-${++this.#named}`), ...platform, contexts: nodeAsyncContexts },
       { ...options, bootstrap: this.bootstrap },

@@ -27,8 +27,8 @@ beforeAll(async () => {
   mkdirSync(installed, { recursive: true });
   const archive = join(root, 'dist', `flotilla-client-${manifestOf(root).version}.tgz`);
   execFileSync('tar', ['-xzf', archive, '--strip-components=1', '-C', installed]);
-  // Link what npm would fetch: the dependencies, and the two that an application adds for lz4 and snappy.
-  for (const name of ['@bufbuild/protobuf', '@grpc/grpc-js', 'lz4-napi', 'snappy']) {
+  // Link the dependencies that npm would fetch.
+  for (const name of ['@bufbuild/protobuf', '@grpc/grpc-js', '@node-rs/crc32', 'lz4-napi', 'snappy']) {
     mkdirSync(join(app.join('node_modules', name), '..'), { recursive: true });
     symlinkSync(join(root, 'node_modules', name), app.join('node_modules', name));
   }
@@ -55,11 +55,9 @@ function nodes(): Map<number, string> {
 const program = `
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { connect, defineTopic, FlotillaError, string } from '@flotilla/client';
-import { lz4Compression } from '@flotilla/client/lz4';
 import { avro, jsonSchema } from '@flotilla/client/schemas';
-import { snappyCompression } from '@flotilla/client/snappy';
 
-const client = await connect({ bootstrap: process.argv[2], codecs: [lz4Compression, snappyCompression] });
+const client = await connect({ bootstrap: process.argv[2] });
 const topic = process.argv[3];
 await client.admin.createTopic({ name: topic, partitions: 2 });
 const sent = [];
@@ -172,10 +170,9 @@ test('the oldest and newest Node read what the other writes with compression aut
 test("has types that compile in a strict TypeScript program without Node's types", () => {
   const typed = `
 import { type Client, connect, type ConsumerRecord } from '@flotilla/client';
-import { lz4Compression } from '@flotilla/client/lz4';
 import { avro } from '@flotilla/client/schemas';
 const total: number = avro<number>('"int"').decode(null);
-const client: Client = await connect({ bootstrap: '127.0.0.1:1', codecs: [lz4Compression] });
+const client: Client = await connect({ bootstrap: '127.0.0.1:1' });
 const { offset }: { offset: number } = await client.producer({ acks: 'leader' }).send('t', { value: 'x' });
 for await (const record of client.consumer({ topics: ['t'] })) { const it: ConsumerRecord = record; console.log(it.offset + offset); }
 // @ts-expect-error: acks are none, leader or quorum

@@ -80,7 +80,6 @@ describe.each([client, whole])('$name', ({ name, sdk, archive, project }) => {
   });
 
   test('import and require give the same classes', () => {
-    // Only the larger project has the libraries of lz4 and snappy.
     expect(run(whole.project, 'node', '--no-experimental-require-module', 'forms.mjs', name)).toMatch(/^forms: [1-9]/);
   });
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { hex } from '../../src/base/bytes.ts';
-import { nativeCrc32c as crc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BATCH_HEADER_BYTES } from '../../src/record/batch.ts';
 import { hasEnded, MARKER_BYTES, MarkerBuilder, nextSerial, readMarker } from '../../src/record/marker.ts';
 

@@ -7,10 +7,9 @@ import { withoutLinkSecrets } from '../../metadata/links.ts';
 import { type MetadataRecord, readMetadataEntry } from '../../metadata/records.ts';
 import { isSecurityRecord, withoutSecrets } from '../../metadata/security-records.ts';
 import { MetadataStore } from '../../metadata/view.ts';
-import { nodeCompressions } from '../../platform/compression/codecs.ts';
-import { nativeCompressions } from '../../platform/compression/native.ts';
+import { allCompressions } from '../../platform/compression/all.ts';
 import { crc32 } from '../../platform/crc32.ts';
-import { nativeCrc32c } from '../../platform/crc32c.ts';
+import { crc32c } from '../../platform/crc32c.ts';
 import { ReadOnlyDisk } from '../../platform/disk/disk.ts';
 import { decodeBatch, readBatchHeader } from '../../record/batch.ts';
 import { CompressionTable } from '../../record/compression.ts';
@@ -53,7 +52,7 @@ async function withOpenDirectory<T>(
   directory: string,
   work: (withOpenDirectory: OpenDirectory) => Promise<T>,
 ): Promise<T> {
-  const access = { disk: new ReadOnlyDisk(), path: directory, crc32, crc32c: nativeCrc32c };
+  const access = { disk: new ReadOnlyDisk(), path: directory, crc32, crc32c };
   const release = await lock(access);
   try {
     const others = findProcesses(directory).withData.map((id) => directoryOf(directory, id));
@@ -411,7 +410,7 @@ function withoutAnySecrets(record: MetadataRecord): object {
 function recordsOf(payload: Uint8Array) {
   if (readBatchHeader(payload).isControl) return [];
   return decodeBatch(payload, {
-    compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]),
+    compression: new CompressionTable(allCompressions),
     maxBytes: MAX_BATCH_BYTES,
   });
 }

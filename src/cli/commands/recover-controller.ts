@@ -4,7 +4,7 @@ import { silentLogger } from '../../base/environment.ts';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
 import { StoppedController, type Survivor } from '../../broker/membership/quorum-recovery.ts';
 import { crc32 } from '../../platform/crc32.ts';
-import { nativeCrc32c } from '../../platform/crc32c.ts';
+import { crc32c } from '../../platform/crc32c.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
 import { usingDirectory } from '../../server/data-directory.ts';
@@ -30,7 +30,7 @@ async function recoverFrom(session: Session, options: RecoverOptions, config: Br
     environment: nodeEnvironment,
     log: silentLogger,
     crc32,
-    crc32c: nativeCrc32c,
+    crc32c,
   });
   try {
     const { survivor } = stopped;

@@ -1,10 +1,12 @@
 /** The health of a cluster through the SDK, against three production brokers in simulation. */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { RELEASE } from '../../../src/base/release.ts';
 import { Client } from '../../../src/client/client.ts';
 import type { ClusterHealth } from '../../../src/client/index.ts';
 import { FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import type { Connect } from '../../../src/rpc/types.ts';
 import { SimWorld } from '../sim-world.ts';
 
@@ -16,7 +18,7 @@ beforeAll(async () => {
   await world.settle(world.client.admin.createTopic({ name: 'orders', partitions: 12, replicas: 3 }));
   await world.settle(world.client.admin.createTopic({ name: 'audit', partitions: 2, replicas: 1 }));
   const { environment, connect } = world.cluster.client('older');
-  older = await world.settle(Client.open({ environment, connect: withoutHealth(connect) }, { bootstrap: world.cluster.bootstrap }));
+  older = await world.settle(Client.open({ crc32c, environment, connect: withoutHealth(connect) }, { bootstrap: world.cluster.bootstrap }));
 });
 afterAll(async () => {
   await world.settle(older.close());

@@ -2,11 +2,13 @@
  * Tests brokers that advertise an address this client cannot reach, and brokers that are merely down. Runs production brokers on virtual
  * time.
  */
+
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LogFields } from '../../../src/base/environment.ts';
 import { type FlotillaError, messageOf } from '../../../src/base/errors.ts';
 import { Client } from '../../../src/client/client.ts';
 import { UnreachableBrokerError } from '../../../src/client/cluster/reachability.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import type { Connect, RpcChannel } from '../../../src/rpc/types.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { logLine } from '../log-line.ts';
@@ -75,7 +77,7 @@ async function outside(bootstrap = 'door:1'): Promise<Client> {
     warn: (event: string, fields?: LogFields) => void warnings.push(logLine(event, fields)),
     error() {},
   };
-  return wait(Client.open({ environment, connect: throughDoors }, { bootstrap, logger }));
+  return wait(Client.open({ crc32c, environment, connect: throughDoors }, { bootstrap, logger }));
 }
 
 const saying = (broker: number) =>
