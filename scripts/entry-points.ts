@@ -2,9 +2,10 @@
  * The entry points of a package, in its folder `lib`. The code there is CommonJS, which every tool loads. `import` gets a module that only
  * re-exports it, so a program that uses both forms has one copy of each class.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { basename, isAbsolute, join } from 'node:path';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, isAbsolute, join, posix } from 'node:path';
 import { build, type Plugin } from 'rolldown';
+import { root } from './repository.ts';
 
 /** By subpath, such as `./client`, a module's path below `src` without its extension. */
 export type EntryPoints = Readonly<Record<string, string>>;
@@ -24,6 +25,14 @@ const plainRequire: Plugin = {
   },
 };
 
+const NODE_VERSION = 'node-version.js';
+
+/** Returns the first statement of an entry point. It throws on a Node that is too old, before any other module is loaded. */
+function checkOfNode(entryPoint: string): string {
+  const path = posix.relative(posix.dirname(entryPoint), NODE_VERSION);
+  return `{\n  const { refusal } = require('${path}');\n  if (refusal !== undefined) throw new Error(refusal);\n}`;
+}
+
 /** Converts the ES modules in `compiled`. The declarations must be in `lib` already. */
 export async function buildEntryPoints(entryPoints: EntryPoints, compiled: string, lib: string): Promise<void> {
   const { output } = await build({
@@ -41,10 +50,12 @@ export async function buildEntryPoints(entryPoints: EntryPoints, compiled: strin
       // By default Jest has no `import()`.
       dynamicImportInCjs: false,
       strict: true,
+      intro: ({ isEntry, name }) => (isEntry && name !== BROWSER ? checkOfNode(name) : ''),
       comments: false,
     },
   });
   writeFileSync(join(lib, 'package.json'), '{ "type": "commonjs" }\n');
+  cpSync(join(root, 'bin/node-version.cjs'), join(lib, NODE_VERSION));
   for (const chunk of output) if (chunk.type === 'chunk' && chunk.isEntry) writeEsModule(join(lib, chunk.name), chunk.exports);
 }
 

@@ -1,8 +1,8 @@
 /**
  * `npm run pack [-- client | flotilla]` builds two packages in dist/, as plain JavaScript with type declarations.
  *
- * - `@flotilla/client` is the SDK, for Node 20 and later.
- * - `flotilla` has the broker, the worker with its connectors, the command line, the SDK and the test kits. It needs Node 22 or later.
+ * - `@flotilla/client` is the SDK.
+ * - `flotilla` has the broker, the worker with its connectors, the command line, the SDK and the test kits.
  *   The command runs from ES modules in the package's root, and programs load the entry points in `lib` (entry-points.ts).
  */
 import { spawnSync } from 'node:child_process';
@@ -25,6 +25,7 @@ interface Manifest {
   readonly version: string;
   readonly description: string;
   readonly license: string;
+  readonly engines: unknown;
   readonly repository?: unknown;
   readonly homepage?: unknown;
   readonly bugs?: unknown;
@@ -72,8 +73,8 @@ function withJsImports(text: string): string {
 }
 
 function sharedFields(): object {
-  const { version, license, repository, homepage, bugs } = project;
-  return { version, license, repository, homepage, bugs, type: 'module' };
+  const { version, license, engines, repository, homepage, bugs } = project;
+  return { version, license, engines, repository, homepage, bugs, type: 'module' };
 }
 
 /**
@@ -94,7 +95,6 @@ function manifestOfClient(): unknown {
     description: 'The client of Flotilla: produce, consume, administer.',
     ...sharedFields(),
     sideEffects: false,
-    engines: { node: '>=20' },
     ...entryPointFields(CLIENT_ENTRY_POINTS),
     dependencies: Object.fromEntries(CLIENT_DEPENDENCIES.map((name) => [name, dependencies[name]])),
     ...optionalPeerFields(Object.fromEntries(peers.map((name) => [name, dependencies[name]]))),
@@ -115,7 +115,6 @@ function manifestOfWhole(): unknown {
     name,
     description,
     ...sharedFields(),
-    engines: { node: '>=22' },
     bin: { flotilla: 'bin/flotilla.js' },
     ...entryPointFields(ENTRY_POINTS),
     dependencies,
@@ -125,7 +124,7 @@ function manifestOfWhole(): unknown {
 
 const ABOUT = `# Flotilla
 
-Event streaming in TypeScript: every partition is a Raft group, and its replicated log is the partition log. For Node 22 and later.
+Event streaming in TypeScript: every partition is a Raft group, and its replicated log is the partition log.
 
 - \`npx flotilla dev\` starts three brokers on this machine. \`npx flotilla --help\` lists the other commands.
 - \`flotilla/client\` is the SDK. A service that only produces and consumes needs only the package \`@flotilla/client\`.

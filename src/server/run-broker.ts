@@ -1,5 +1,5 @@
 /** Runs one broker in this process: starts it, serves until it is told to stop or is removed, and stops it. */
-import nodeModule from 'node:module';
+import { flushCompileCache } from 'node:module';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type Broker, RemovedDirectory } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
@@ -78,8 +78,8 @@ export async function runBroker(run: BrokerRun): Promise<void> {
       () => {
         log.info('broker.ready', { brokerId: broker.brokerId, addresses: [...broker.addresses.values()], pid: process.pid });
         parent?.ready();
-        // Node saves the compile cache only on a clean exit, but a killed broker should restart just as fast. Available since Node 22.10.
-        setTimeout(() => nodeModule.flushCompileCache?.(), SAVE_COMPILED_MS).unref();
+        // Node saves the compile cache only on a clean exit, but a killed broker should restart just as fast.
+        setTimeout(flushCompileCache, SAVE_COMPILED_MS).unref();
         setTimeout(releaseSpareMemory, RELEASE_MEMORY_MS).unref();
         return recordMember();
       },

@@ -4,7 +4,6 @@ import { formatValue } from '../base/format-value.ts';
 import type { Client } from '../client/index.ts';
 import { nodeCompressions } from '../platform/compression/codecs.ts';
 import { nodeCryptography } from '../platform/cryptography.ts';
-import { needNode22 } from '../platform/node-version.ts';
 import { nodeAsyncContexts } from '../platform/process/async-context.ts';
 import { sourcesOf, tableBehind } from './dsl/fluent.ts';
 import { checkFunction, checkName, Graph } from './dsl/graph.ts';
@@ -50,7 +49,7 @@ export class StreamsApplication<Tables> {
    * the global tables are loaded and the instance has joined the others. Its tasks may still be restoring. Your functions run in the
    * asynchronous context of this call, and each record starts with a clean copy of it.
    * @throws FlotillaError STREAMS_INVALID_TOPOLOGY (an option is wrong, a topic is missing, or state would be lost), STORAGE_ERROR,
-   *   NATIVE_LIBRARY (LevelDB does not load), UNSUPPORTED_VERSION (the cluster is below feature level 10, or Node is older than 22),
+   *   NATIVE_LIBRARY (LevelDB does not load), UNSUPPORTED_VERSION (the cluster is below feature level 10),
    *   REQUEST_TIMED_OUT, ABORTED, and the errors for missing rights
    */
   start(client: Client, options?: StartOptions): Promise<StreamsInstance<Tables>> {
@@ -59,7 +58,6 @@ export class StreamsApplication<Tables> {
 
   /** @internal Like {@link start}, on a platform with other disks and another network, for simulations. */
   async startOn(platform: StreamsPlatform, client: Client, options?: StartOptions): Promise<StreamsInstance<Tables>> {
-    needNode22('flotilla/streams');
     if (typeof client?.shareTasks !== 'function')
       throw new FlotillaError('INVALID_REQUEST', `start needs the client that connect() resolves to, not ${formatValue(client)}.`);
     return StreamsInstance.start(this.#definition, client, platform, instanceSettings(options), options?.signal);
@@ -67,7 +65,6 @@ export class StreamsApplication<Tables> {
 
   /** Runs the topology in memory, for a unit test. */
   test(options?: TestDriverOptions): TestDriver<Tables> {
-    needNode22('flotilla/streams');
     return new TestDriver(this.#definition, options, nodeAsyncContexts);
   }
 }

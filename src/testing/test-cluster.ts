@@ -11,7 +11,6 @@ import { abortable, sleep } from '../client/wait.ts';
 import { allCompressions } from '../platform/compression/all.ts';
 import { crc32c } from '../platform/crc32c.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
-import { needNode22 } from '../platform/node-version.ts';
 import { nodeAsyncContexts } from '../platform/process/async-context.ts';
 import { CompressionTable } from '../record/compression.ts';
 import { loadFormat } from '../schema/formats.ts';
@@ -102,7 +101,6 @@ export class TestCluster implements AsyncDisposable {
    * @throws FlotillaError INVALID_REQUEST (options), INVALID_CONFIG (settings), and the errors of `admin.createTopic`
    */
   static async start(options: TestClusterOptions = {}): Promise<TestCluster> {
-    needNode22('flotilla/testing');
     const { brokers = 1, time = 'real', seed = 1, settings, topics = [], log } = options;
     if (!(Number.isInteger(brokers) && brokers >= 1 && brokers <= MAX_BROKERS)) {
       throw new FlotillaError('INVALID_REQUEST', `A test cluster must have 1 to ${MAX_BROKERS} brokers, not ${brokers}.`);

@@ -164,8 +164,8 @@ test('the NestJS module works with NestJS 11 and TypeScript 5, and refuses NestJ
   for (const module of ['preserve', 'node16', 'nodenext', 'commonjs']) {
     run(project.path, ...EMITTING_TSC, '--experimentalDecorators', '--emitDecoratorMetadata', '--module', module, 'main.ts');
   }
-  await checkLifecycle({ project, node: process.execPath, cluster, prefix: 'nest-11' });
-  await checkFailedRun({ project, node: process.execPath, cluster, prefix: 'nest-11-failure' });
+  await checkLifecycle({ project, cluster, prefix: 'nest-11' });
+  await checkFailedRun({ project, cluster, prefix: 'nest-11-failure' });
 
   rmSync(project.join('node_modules'), { recursive: true });
   install('10.4.22');

@@ -13,10 +13,8 @@ const MOCK_WINDOWS = `
   const { kill } = prototype;
   prototype.kill = function () { return kill.call(this, 'SIGKILL'); };`;
 
-/** The launcher must first find this system's Node 26, so the system's name changes only at Ctrl-C. */
-const MOCK_LAUNCHER = `
-  Object.defineProperty(process.versions, 'node', { value: '20.0.0' });
-  process.on('SIGINT', () => Object.defineProperty(process, 'platform', { value: 'win32' }));`;
+/** The command must first load this system's libraries, so the system's name changes only at Ctrl-C. */
+const MOCK_LAUNCHER = `process.on('SIGINT', () => Object.defineProperty(process, 'platform', { value: 'win32' }));`;
 
 test('Ctrl-C stops the brokers and the worker cleanly', async () => {
   using directory = new TemporaryDirectory();

@@ -1,7 +1,6 @@
 /** Administers queues. */
 
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
-import { groupBy } from '../../base/lists.ts';
 import { ConfigSource } from '../../gen/flotilla/v1/admin_pb.ts';
 import {
   ConfigureQueueRequestSchema,
@@ -334,7 +333,7 @@ export class QueueAdmin {
     const places =
       which === 'all' || isTimed ? undefined : readEach(`queues.${method}`, which, 'which', placeReads, ['partition', 'offset']);
     if (places?.length === 0) return 0;
-    const byPartition = groupBy(places ?? [], ({ partition }) => partition);
+    const byPartition = Map.groupBy(places ?? [], ({ partition }) => partition);
     const partitions = Array.from(byPartition, ([partition, own]) => ({ partition, offsets: own.map((each) => each.offset) }));
     const response = await this.#run(Queues.method[method], name, { partitions, diedUntilMs }, call);
     return response.partitions.reduce((sum, { count }) => sum + count, 0);

@@ -2,7 +2,6 @@
 
 import type { Timer } from '../../base/environment.ts';
 import type { FlotillaError } from '../../base/errors.ts';
-import { groupBy } from '../../base/lists.ts';
 import type { LeaderHint } from '../../gen/flotilla/v1/common_pb.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicState } from '../cluster/metadata-cache.ts';
@@ -140,7 +139,7 @@ export class Routes {
     const available = Array.from(this.#topic?.partitions ?? [], (_, partition) => partition).filter(
       (each) => !this.#failures.get(each)?.backoff,
     );
-    const led = groupBy(available, (partition) => metadata.leader(this.#name, partition)?.address);
+    const led = Map.groupBy(available, (partition) => metadata.leader(this.#name, partition)?.address);
     for (const address of led.keys()) {
       if (address === undefined || this.#byAddress.has(address)) continue;
       this.#byAddress.set(address, {
