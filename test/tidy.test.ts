@@ -126,7 +126,7 @@ const composition: Record<string, readonly string[]> = {
   'client/connect.ts': ['platform', 'rpc'],
   'client/schemas/index.ts': ['platform'],
   'client/topics/serdes.ts': ['platform'],
-  'connect/index.ts': ['platform'],
+  'connect/index.ts': ['platform', 'security'],
   'streams/application.ts': ['platform'],
   'worker/system/kafka-client.ts': ['kafka'],
 };

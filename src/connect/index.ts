@@ -22,6 +22,8 @@ export {
 } from '../contracts/connect-stale.ts';
 export { VIEW_HEADER } from '../contracts/sql-state.ts';
 export { mskToken } from '../platform/msk-token.ts';
+/** @internal for the database connectors, whose default for TLS depends on it */
+export { isLoopback } from '../security/address.ts';
 export { Decimal } from '../values/decimal.ts';
 export { type NativeText, nativeParameters } from '../values/native-text.ts';
 export * from './api/aws.ts';

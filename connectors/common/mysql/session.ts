@@ -1,9 +1,8 @@
 /** A connection to MySQL or MariaDB through `mysql2`: the login, TLS, and what its failures mean. */
 import { readFile } from 'node:fs/promises';
 import { connect, type Socket } from 'node:net';
-import { ConnectorError, type Context, connectionError, type Host } from 'flotilla/connect';
+import { ConnectorError, type Context, connectionError, type Host, isLoopback } from 'flotilla/connect';
 import type { Connection as Client, createConnection, QueryError } from 'mysql2';
-import { isLoopback } from '../loopback.ts';
 import type { ServerError } from './errors.ts';
 
 export type SslMode = 'disabled' | 'preferred' | 'required' | 'verify_ca' | 'verify_identity';

@@ -3,8 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFile, stat } from 'node:fs/promises';
 import { isIP } from 'node:net';
 import { type ConnectionOptions, checkServerIdentity, createSecureContext } from 'node:tls';
-import { ConnectorError, type Context } from 'flotilla/connect';
-import { isLoopback } from '../loopback.ts';
+import { ConnectorError, type Context, isLoopback } from 'flotilla/connect';
 
 /** The values of `sslmode`. */
 export const SSL_MODES = ['prefer', 'disable', 'allow', 'require', 'verify-ca', 'verify-full'] as const;
