@@ -11,6 +11,7 @@ export type TextRow = readonly (string | null)[];
 /** The prefix of `application_name`. The connector's name follows, so that a connector can tell who is reading its slot. */
 export const APPLICATION = 'Flotilla Connect';
 export const UNDEFINED_OBJECT = '42704';
+export const INSUFFICIENT_PRIVILEGE = '42501';
 const CONNECT_TIMEOUT_MS = 30_000;
 const SESSION = [
   // These settings pin the text format of values, whatever the server's defaults are.
@@ -34,7 +35,7 @@ const SESSION = [
 const NO_TIMEOUTS = `SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('idle_session_timeout', 'transaction_timeout')`;
 const AS_TEXT = { getTypeParser: () => (text: string) => text };
 const ADVICE: Readonly<Record<string, string>> = {
-  '42501': 'Grant that right to database.user.',
+  [INSUFFICIENT_PRIVILEGE]: 'Grant that right to database.user.',
   '53400': 'Drop a slot that is not used, or raise max_replication_slots. A snapshot may need a second slot for a moment.',
 };
 

@@ -4,7 +4,7 @@
  */
 import { ConnectorError } from 'flotilla/connect';
 import { dotted } from '../common/debezium/filters.ts';
-import { type Connection, literal, qualified, quoted, stateOf } from './connection.ts';
+import { type Connection, INSUFFICIENT_PRIVILEGE, literal, qualified, quoted, stateOf } from './connection.ts';
 import { addOperatorSchemas, describeKey, termOf } from './incremental/paging.ts';
 import type { Relation, Tuple } from './pgoutput.ts';
 
@@ -16,8 +16,6 @@ export interface PartialRow {
 
 /** A row with all its values. `gone` means that no row has its key now, and `altered` that the table has another definition. */
 export type Reselected = Tuple | 'gone' | 'altered';
-
-const INSUFFICIENT_PRIVILEGE = '42501';
 
 /**
  * Completes rows of one table with a single query, and returns a result for each.

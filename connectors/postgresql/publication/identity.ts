@@ -2,13 +2,12 @@
  * PostgreSQL refuses UPDATE and DELETE on a published table without a replica identity. So a connector that manages its publication gives
  * such a table REPLICA IDENTITY FULL, and the application's statements keep working.
  */
+
 import { dotted } from '../../common/debezium/filters.ts';
 import type { Database, ListedTable } from '../catalog.ts';
-import { type Connection, qualified } from '../connection.ts';
+import { qualified } from '../connection.ts';
+import { runBriefly } from './locks.ts';
 import { managesPublication, obstacleOf, type Publication, routeOf } from './publication.ts';
-
-/** ALTER TABLE blocks the application's statements while it waits for its lock, so it gives up soon. */
-const LOCK_TIMEOUT = '200ms';
 
 /** Whether the connector must and may give a table REPLICA IDENTITY FULL. It leaves a user's REPLICA IDENTITY NOTHING alone. */
 function needsFullIdentity(database: Database, publication: Publication, table: ListedTable): boolean {
@@ -30,11 +29,9 @@ export function lastingObstacleOf(database: Database, publication: Publication, 
  * @throws OutageError if a table is in use for too long
  */
 export async function setFullIdentities(database: Database, publication: Publication, tables: readonly ListedTable[]): Promise<void> {
-  for (const table of tables) if (needsFullIdentity(database, publication, table)) await setFullIdentity(database.sql, table);
-}
-
-async function setFullIdentity(sql: Connection, table: ListedTable): Promise<void> {
-  // Statements that are sent together share one transaction, which ends also if one fails.
-  const statements = `SELECT set_config('lock_timeout', '${LOCK_TIMEOUT}', true); ALTER TABLE ONLY ${qualified(table)} REPLICA IDENTITY FULL`;
-  await sql.query(`give ${dotted(table)} a replica identity`, statements);
+  for (const table of tables) {
+    if (!needsFullIdentity(database, publication, table)) continue;
+    const alter = `ALTER TABLE ONLY ${qualified(table)} REPLICA IDENTITY FULL`;
+    await runBriefly(database.sql, `give ${dotted(table)} a replica identity`, [alter]);
+  }
 }

@@ -4,10 +4,12 @@ import { ConnectorError, OutageError } from 'flotilla/connect';
 import { dotted } from '../../common/debezium/filters.ts';
 import { formatNames } from '../../common/names.ts';
 import { type Database, type ListedTable, listTables } from '../catalog.ts';
-import { qualified, quoted, stateOf } from '../connection.ts';
+import { INSUFFICIENT_PRIVILEGE, qualified, quoted, stateOf } from '../connection.ts';
 import { PositionLost } from '../lost-position.ts';
+import type { Session } from '../session.ts';
 import { IDENTITY_ADVICE } from './findings.ts';
 import { lastingObstacleOf, setFullIdentities } from './identity.ts';
+import { isLockTimeout, runBriefly } from './locks.ts';
 import {
   GENERATED_VERSION,
   managesPublication,
@@ -19,6 +21,8 @@ import {
   routeOf,
 } from './publication.ts';
 import { findRefusals, refuse } from './refusals.ts';
+
+const NARROWING = { tries: 10, pauseMs: 1_000 };
 
 /** The statements that would create or update the publication, and what would result from them. */
 export interface PublicationPlan {
@@ -93,17 +97,31 @@ export async function ensurePublished(database: Database, publication: Publicati
 
 /**
  * Replaces a publication of all tables by one of the captured tables, so that a later table without a key still takes updates. It does so
- * only if the connector manages the publication, owns it and is its only reader. Returns whether it did.
+ * only if the connector manages the publication, owns it and is its only reader. Returns whether it did. It gives up if the user does not
+ * own the tables, or if they are never free of writers.
  */
-export async function narrowPublication(database: Database, found: Publication, tables: readonly ListedTable[]): Promise<boolean> {
-  const { sql, config } = database;
+export async function narrowPublication(session: Session, found: Publication, tables: readonly ListedTable[]): Promise<boolean> {
+  const { sql, config, context } = session;
   const name = config['publication.name'];
-  if (!managesPublication(database) || found.all === undefined || !found.isOwn) return false;
-  if (!(await isOnlyReader(database))) return false;
-  const narrow = withTableChanges({ ...found, all: undefined }, wantedOf(database, tables));
-  // Both statements share one transaction, so the slot never meets a change without a publication.
-  await sql.query(`narrow the publication ${name}`, `DROP PUBLICATION ${quoted(name)}; ${creationOf(name, narrow, tables)}`);
-  return true;
+  if (!managesPublication(session) || found.all === undefined || !found.isOwn) return false;
+  if (!(await isOnlyReader(session))) return false;
+  const wanted = wantedOf(session, tables);
+  if (wanted.length === 0) return false;
+  const narrow = withTableChanges({ ...found, all: undefined }, wanted);
+  // The lock keeps writers' transactions from spanning the replacement. The server would look for their tables in the new publication as
+  // of the time when they wrote, find none, and drop their changes.
+  const lock = `LOCK TABLE ${wanted.map(qualified)} IN SHARE MODE`;
+  for (let tries = 0; tries < NARROWING.tries; tries++) {
+    try {
+      await runBriefly(sql, `narrow the publication ${name}`, [lock, `DROP PUBLICATION ${quoted(name)}`, creationOf(name, narrow, tables)]);
+      return true;
+    } catch (error) {
+      if (stateOf(error) === INSUFFICIENT_PRIVILEGE) return false;
+      if (!isLockTimeout(error)) throw error;
+    }
+    await context.sleep(NARROWING.pauseMs);
+  }
+  return false;
 }
 
 /** Works out how the publication must be created or updated, without changing anything. */
