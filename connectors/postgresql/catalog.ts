@@ -84,6 +84,7 @@ export interface Column {
   readonly expression: string | null;
   /** Undefined if the column no longer exists. */
   readonly collation?: Collation | undefined;
+  readonly isGenerated?: boolean | undefined;
 }
 
 export interface TableDescription extends TableName {
@@ -102,6 +103,7 @@ interface Attribute {
   readonly modifier: number;
   readonly isRequired: boolean;
   readonly expression: string | null;
+  readonly isGenerated: boolean;
   readonly collation: Collation;
 }
 
@@ -214,6 +216,7 @@ export async function describeTable(sql: Connection, table: ListedTable | Relati
       isOptional,
       expression: same?.expression ?? null,
       collation: now?.collation,
+      isGenerated: now?.isGenerated,
     };
   });
   const key = await readKey(sql, table.oid);
@@ -235,7 +238,7 @@ function readAttributes(sql: Connection, tables: readonly { readonly oid: number
   return sql.query(
     'read the columns of a table',
     `SELECT attrelid AS "tableOid", attname AS name, atttypid AS type, atttypmod AS modifier, attndims AS dimensions, ${COLLATION} AS collation,
-       ${IS_REQUIRED} AS "isRequired", CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS expression
+       ${IS_REQUIRED} AS "isRequired", attgenerated <> '' AS "isGenerated", CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, adrelid) END AS expression
      FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
      WHERE attrelid = ANY ($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`,
     [tables.map(({ oid }) => oid)],

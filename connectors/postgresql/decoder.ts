@@ -56,12 +56,15 @@ export class Decoder {
     return this.#commit >= this.#until;
   }
 
-  async decode(messages: readonly Message[]): Promise<SourceRecord[]> {
+  async decode(batch: readonly Message[]): Promise<SourceRecord[]> {
+    const messages = [...batch];
     const records: SourceRecord[] = [];
     this.lastChangeMs = this.#transaction?.time.ms;
     const maxCharacters = this.#relations.reselectedCharacters + MAX_RESELECTED_CHARACTERS;
     let next = 0;
     while (next < messages.length && !this.isDone && this.#relations.reselectedCharacters < maxCharacters) {
+      const sent = messages[next] as Message;
+      if ('after' in sent && this.#relations.lacksGenerated(sent)) await this.#relations.addGenerated(messages, next);
       const message = messages[next++] as Message;
       switch (message.kind) {
         case 'BEGIN':

@@ -12,8 +12,8 @@ import type { CatalogReading } from './staleness/reading.ts';
 
 const ADVICE = 'Add a primary key, or name unique columns in message.key.columns.';
 
-/** Warns of tables without a key. */
-export async function checkKeys({ sql, config, filters }: Database, tables: readonly ListedTable[]): Promise<Problem[]> {
+/** Returns the tables whose records have no key. */
+export async function findKeyless({ sql, filters }: Database, tables: readonly ListedTable[]): Promise<ListedTable[]> {
   const unindexed = await sql.query<{ oid: number; columns: string[] }>(
     'read the keys of the tables',
     `SELECT given.oid, ARRAY(SELECT attname::text FROM pg_attribute WHERE attrelid = given.oid AND attnum > 0 AND NOT attisdropped) AS columns
@@ -21,7 +21,13 @@ export async function checkKeys({ sql, config, filters }: Database, tables: read
     [tables.map(({ oid }) => oid)],
   );
   const columnsOf = new Map(unindexed.map(({ oid, columns }) => [oid, columns]));
-  const keyless = tables.filter((table) => columnsOf.has(table.oid) && filters.key(table, columnsOf.get(table.oid) ?? []).length === 0);
+  return tables.filter((table) => columnsOf.has(table.oid) && filters.key(table, columnsOf.get(table.oid) ?? []).length === 0);
+}
+
+/** Warns of tables without a key. */
+export async function checkKeys(database: Database, tables: readonly ListedTable[]): Promise<Problem[]> {
+  const { config } = database;
+  const keyless = await findKeyless(database, tables);
   if (keyless.length === 0) return [];
   const fact = `The records of ${formatNames(keyless.map(dotted))} have no key, so most copies can only append rows. No resync can repair them, so a TRUNCATE or a migration stops the connector.`;
   const repeats = config['snapshot.mode'] === 'always' ? ' Each snapshot appends all rows again.' : '';

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { dotted } from '../common/debezium/filters.ts';
 import { describeTable } from './catalog.ts';
+import { GeneratedColumns } from './generated.ts';
 import type { ChangedRows, Message, Relation, RowChange, Tuple } from './pgoutput.ts';
 import { type PartialRow, type Reselected, reselect } from './reselect.ts';
 import { typeRedefined } from './staleness/differences.ts';
@@ -32,6 +33,10 @@ export class Relations {
   signalTable: number | undefined;
   readonly #session: StreamSession;
   readonly #known = new Map<number, KnownTable>();
+  /** By the OID of each table whose changes lack generated columns. */
+  readonly #generated = new Map<number, GeneratedColumns>();
+  /** The changes that have got those columns. */
+  readonly #completed = new WeakSet<Message>();
   /** The rows that were read for updates which have yet to be prepared. */
   readonly #readAhead = new WeakMap<RowChange, Reselected>();
   /** How many rows to read at once, by the table's OID. It follows the size of the table's values. */
@@ -48,17 +53,46 @@ export class Relations {
     return this.#known.get(oid)?.table;
   }
 
-  /**
-   * Handles a Relation message, which the server sends before a table's first change and whenever the table may have been altered. If
-   * `rows` are given, the table's NOT NULL constraints and enum labels are relaxed so that they fit.
-   */
-  async learn(relation: Relation, txId: number | null, rows?: ChangedRows): Promise<void> {
-    const { sql, filters, log, warn, snapshots, detector } = this.#session;
-    snapshots.spoil(dotted(relation));
-    if (filters.signals(relation)) this.signalTable = relation.oid;
-    else if (this.signalTable === relation.oid) this.signalTable = undefined;
-    if (!filters.table(relation)) return void this.#known.delete(relation.oid);
+  /** Handles a Relation message, which the server sends before a table's first change and whenever the table may have been altered. */
+  async learn(sent: Relation, txId: number | null): Promise<void> {
+    const { sql, filters, snapshots } = this.#session;
+    snapshots.spoil(dotted(sent));
+    if (filters.signals(sent)) this.signalTable = sent.oid;
+    else if (this.signalTable === sent.oid) this.signalTable = undefined;
+    this.#generated.delete(sent.oid);
+    if (!filters.table(sent)) return void this.#known.delete(sent.oid);
     await this.#untilVisible([txId]);
+    const generated = await GeneratedColumns.find(sql, sent, (name) => filters.column(sent, name));
+    if (generated !== undefined) this.#generated.set(sent.oid, generated);
+    await this.#describe(generated?.relation ?? sent, txId);
+  }
+
+  /** Whether a change must pass through {@link addGenerated} before any other use. */
+  lacksGenerated(change: RowChange): boolean {
+    return this.#generated.has(change.oid) && !this.#completed.has(change);
+  }
+
+  /** Replaces the change at the index `first` by one with its generated columns. The table's next changes get theirs in the same query. */
+  async addGenerated(messages: Message[], first: number): Promise<void> {
+    const { oid } = messages[first] as RowChange;
+    const places: number[] = [];
+    for (let at = first; at < messages.length; at++) {
+      const message = messages[at] as Message;
+      if (!('oid' in message) || message.oid !== oid) continue;
+      if (message.kind === 'RELATION') break;
+      places.push(at);
+    }
+    const changes = places.map((at) => messages[at] as RowChange);
+    const completed = await (this.#generated.get(oid) as GeneratedColumns).complete(this.#session.sql, changes);
+    for (const [number, change] of completed.entries()) {
+      messages[places[number] as number] = change;
+      this.#completed.add(change);
+    }
+  }
+
+  /** Describes a table. If `rows` are given, its NOT NULL constraints and enum labels are relaxed so that they fit. */
+  async #describe(relation: Relation, txId: number | null, rows?: ChangedRows): Promise<void> {
+    const { sql, log, warn, detector } = this.#session;
     const current = await describeTable(sql, relation);
     const row = rows?.after;
     const outdated = row && current.columns.find(({ type }, at) => typeof row[at] === 'string' && type.labels?.includes(row[at]) === false);
@@ -107,7 +141,10 @@ export class Relations {
       prepared = { ...change, after: found };
     }
     // Describe the table again if a row does not fit. The server sends no Relation message when an enum or a NOT NULL constraint changes.
-    if (!fits(known.table, prepared)) await this.learn(known.relation, txId, prepared);
+    if (fits(known.table, prepared)) return prepared;
+    this.#session.snapshots.spoil(dotted(known.relation));
+    await this.#untilVisible([txId]);
+    await this.#describe(known.relation, txId, prepared);
     return prepared;
   }
 
@@ -126,7 +163,7 @@ export class Relations {
     for (const message of following) {
       if (rows.size >= limit || (message.kind === 'RELATION' && message.oid === relation.oid)) break;
       if (message.kind === 'BEGIN') txIds.push(message.txId);
-      if (message.kind !== 'UPDATE' || message.oid !== relation.oid) continue;
+      if (!('after' in message) || message.oid !== relation.oid) continue;
       const partial = this.#partialRowOf(table, message);
       if (partial !== undefined) rows.set(message, partial);
     }

@@ -203,7 +203,9 @@ export class Table implements RowTable<Tuple> {
     const schema = { ...codec.schema, ...(column.isOptional && { optional: true }), ...(fallback !== undefined && { default: fallback }) };
     const absent = column.isOptional ? null : (fallback ?? codec.absent ?? codec.read(codec.zero));
     const name = adjustedName(column.name, config['field.name.adjustment.mode'], false);
-    return [{ name, schema, column, at, read: codec.read, absent, placeholder: placeholderOf(column.type, schema, config) }];
+    // A placeholder says that a value is unchanged, which is not known of a generated one that the stream lacks.
+    const placeholder = column.isGenerated ? undefined : placeholderOf(column.type, schema, config);
+    return [{ name, schema, column, at, read: codec.read, absent, placeholder }];
   }
 }
 

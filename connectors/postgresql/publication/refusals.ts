@@ -54,7 +54,8 @@ const KINDS = {
   'unsent-columns': {
     key: 'column.exclude.list',
     fact: (names) => `Changes lack ${names}, which the publication does not send.`,
-    advice: 'Check its column list and, from PostgreSQL 18, its publish_generated_columns. Or name the column in column.exclude.list.',
+    advice:
+      'Check its column list, or name the column in column.exclude.list. For a generated column in a key, set REPLICA IDENTITY FULL, or from PostgreSQL 18 publish_generated_columns.',
   },
   deferrable: {
     key: 'message.key.columns',
@@ -128,7 +129,12 @@ function* findTableRefusals({ config, filters }: Database, publication: Publicat
   else {
     const readsAllRows = takesSnapshots(config) && filters.snapshot(table) && !config['snapshot.select.statement.overrides'].includes(name);
     if (route.entry?.hasRowFilter && readsAllRows) yield { kind: 'row-filter', name, table };
-    for (const column of unsentColumnsOf(publication, table, route))
-      if (filters.column(table, column)) yield { kind: 'unsent-columns', name: `${name}.${column}`, table };
+    // The connector computes a generated column. It cannot do so for the key of a delete, which lacks the other columns.
+    const generated = [...table.storedColumns, ...table.virtualColumns];
+    const key = [...table.identityColumns, ...filters.key(table, table.columnNames)];
+    for (const column of unsentColumnsOf(publication, table, route)) {
+      const isComputed = generated.includes(column) && (table.hasFullIdentity || !key.includes(column));
+      if (!isComputed && filters.column(table, column)) yield { kind: 'unsent-columns', name: `${name}.${column}`, table };
+    }
   }
 }

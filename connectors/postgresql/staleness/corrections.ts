@@ -2,12 +2,14 @@
  * Finds the tables that the revision 0 of the connector may have written wrongly. Where it can, it looks for a row that proves this,
  * because a scan costs far less than a resync, and a table without a key cannot be resynced at all.
  */
+
 import { ConnectorError } from 'flotilla/connect';
 import { dotted } from '../../common/debezium/filters.ts';
 import { type Correction, wroteNullDefaults } from '../../common/debezium/resync/corrections.ts';
 import { type Column, type Database, type ListedTable, listColumns } from '../catalog.ts';
 import { quoted } from '../connection.ts';
-import { readPublication, routeOf } from '../publication/publication.ts';
+import { findKeyless } from '../keyless.ts';
+import { readPublication, routeOf, unsentColumnsOf } from '../publication/publication.ts';
 import { sourceOf } from '../snapshot.ts';
 import { convertDefault } from '../types/defaults.ts';
 import { createCodec, isText, type TypeOptions } from '../types/index.ts';
@@ -25,6 +27,7 @@ export function correctionsOf(database: Database, captured: () => Promise<readon
     correction('An earlier release may have written placeholders for its large values.', findLarge),
     correction('Its records do not say how the database compares its texts.', findOwnEqualities),
     correction('Its changes are not published.', findUnpublished),
+    correction('An earlier release has left its generated columns out of its changes.', findUnsentGenerated),
   ];
 }
 
@@ -107,8 +110,9 @@ async function findLarge({ sql, config }: Database, tables: readonly ListedTable
 }
 
 /** Returns the tables with a key whose texts have their own equality, such as a `citext`. A view needs the parameters that say so. */
-async function findOwnEqualities({ sql, config, filters, server }: Database, tables: readonly ListedTable[]): Promise<ListedTable[]> {
-  const keyed = tables.filter(({ identityColumns }) => identityColumns.length > 0);
+async function findOwnEqualities(database: Database, tables: readonly ListedTable[]): Promise<ListedTable[]> {
+  const { sql, config, filters, server } = database;
+  const keyed = await findKeyed(database, tables);
   const columns = (await listColumns(sql, keyed)).filter((column) => {
     const schema = createCodec(column.type, { config, moneyScale: server.moneyScale })?.schema;
     const { type, collation } = schema === undefined ? {} : nativeTextOf(column, schema);
@@ -121,4 +125,20 @@ async function findOwnEqualities({ sql, config, filters, server }: Database, tab
 async function findUnpublished({ sql, server, config }: Database, tables: readonly ListedTable[]): Promise<ListedTable[]> {
   const publication = await readPublication(sql, server, config['publication.name']);
   return tables.filter((table) => publication !== undefined && routeOf(publication, table) === undefined);
+}
+
+/** Returns only tables with a key, because no other can be resynced. */
+async function findUnsentGenerated(database: Database, tables: readonly ListedTable[]): Promise<ListedTable[]> {
+  const { sql, server, config, filters } = database;
+  const publication = await readPublication(sql, server, config['publication.name']);
+  if (publication === undefined) return [];
+  return (await findKeyed(database, tables)).filter((table) => {
+    const route = routeOf(publication, table);
+    return route !== undefined && unsentColumnsOf(publication, table, route).some((name) => filters.column(table, name));
+  });
+}
+
+async function findKeyed(database: Database, tables: readonly ListedTable[]): Promise<ListedTable[]> {
+  const keyless = new Set(await findKeyless(database, tables));
+  return tables.filter((table) => !keyless.has(table));
 }

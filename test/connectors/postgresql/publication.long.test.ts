@@ -43,7 +43,7 @@ test.each<[string, string, GivenConfig, RegExp]>([
   ],
   ['a row filter', `${TABLE} ${PUBLISH} TABLE t WHERE (id > 5)`, FILTERED, /row filter for public.t/],
   ['a column list', `${TABLE} ${PUBLISH} TABLE t (id)`, {}, /Changes lack public.t.note/],
-  ['a virtual column', generated('VIRTUAL'), {}, /Changes lack public.t.twice/],
+  ['a virtual column as the key', generated('VIRTUAL'), { 'message.key.columns': 'public.t:twice' }, /Changes lack public.t.twice/],
   ['missing operations', `${TABLE} ${PUBLISH} TABLES IN SCHEMA public WITH (publish = 'insert')`, {}, /each update, delete\./],
   ['a deferrable key', `CREATE TABLE t (id int PRIMARY KEY DEFERRABLE); ${FULL}`, {}, /public.t is deferrable/],
   [
@@ -70,7 +70,6 @@ test('a task that validation could not check refuses too, before it creates anyt
 test.each([
   [`ALTER PUBLICATION dbz_publication SET (publish = 'insert, update')`, /leaves out each delete/],
   ['ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (id) DEFERRABLE', /public.t is deferrable/],
-  ['ALTER TABLE t ADD twice int GENERATED ALWAYS AS (id * 2) VIRTUAL', /Changes lack public.t.twice/],
 ])('a running task fails after %s', async (statement, reason) => {
   const { start, sql, failure } = await setUp(server, TABLE);
   await start(FILTERED);

@@ -110,18 +110,17 @@ beforeAll(async () => {
 afterAll(() => Promise.all([server.close(), newest.close()]));
 
 describe.each([
-  // A server before version 18 does not send generated columns, so the source stops at one.
-  ['the default version', () => server, STALE.filter(([kind]) => kind !== 'a generated column')],
-  ['version 18', () => newest, STALE],
-])('with %s of PostgreSQL', (_, serverOf, spoiling) => {
+  ['the default version', () => server],
+  ['version 18', () => newest],
+])('with %s of PostgreSQL', (_, serverOf) => {
   test.each(['runs', 'is down'])('exactly the right tables become stale while the worker %s, and a resync repairs each', async (state) => {
-    const all = [...spoiling, ...HARMLESS];
+    const all = [...STALE, ...HARMLESS];
     const { connect, startHeld, sql, stale, untilCompared, resync, expectEqual } = await setUpResyncs(serverOf(), definitionsOf(all));
     await startHeld(LISTS);
     await untilCompared();
     await (state === 'runs' ? run(sql, all) : crash(connect, () => run(sql, all)));
     await untilCompared();
-    const expected = spoiling.map((each) => `public.${nameOf(each)}`).sort();
+    const expected = STALE.map((each) => `public.${nameOf(each)}`).sort();
     expect(Object.keys(await stale()).sort()).toEqual(expected);
     await crash(connect);
     await untilCompared();
