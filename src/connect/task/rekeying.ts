@@ -2,6 +2,13 @@
 import type { Transform } from '../api/plugin.ts';
 import type { ConnectRecord, SinkRecord, Value } from '../api/record.ts';
 import { isStruct } from '../converters/fit.ts';
+import { textOf } from './sweep/logical-keys.ts';
+
+/** A value in a key. `path` has the names of the fields that lead to it, each ended by a NUL. It is empty for a key without fields. */
+interface KeyPart {
+  readonly path: string;
+  readonly value: Value;
+}
 
 /** Returns a transform that does the same, and sets `SinkRecord.isRekeyed` once a part of the topic's key is lost. */
 export function trackingKeys(transform: Transform): Transform {
@@ -20,13 +27,19 @@ function markRekeyed(before: ConnectRecord, after: ConnectRecord | null): Connec
 /** Whether each part of the old key is in the new one: under its name, as after a cast, or with its value, as after a rename. */
 function keepsKey(before: Value, after: Value): boolean {
   if (before === null || (!isStruct(before) && !isStruct(after))) return true;
-  const oldParts = partsOf(before);
-  const newParts = partsOf(after);
-  const isKept = ([name, value]: [string, unknown]) => newParts.some((part) => part[0] === name || String(part[1]) === String(value));
-  return newParts.length >= oldParts.length && oldParts.every(isKept);
+  const unmatched = partsOf(after, '');
+  /** Takes a match out of `unmatched`, because one new part cannot stand for two old ones. */
+  const take = (matches: (part: KeyPart) => boolean) => {
+    const at = unmatched.findIndex(matches);
+    if (at >= 0) unmatched.splice(at, 1);
+    return at >= 0;
+  };
+  // A field may have become a struct, as when MongoDB's transform parses an id.
+  const renamed = partsOf(before, '').filter(({ path }) => path === '' || !take((part) => part.path.startsWith(path)));
+  return renamed.every(({ value }) => take((part) => part.value === value || textOf(part.value) === textOf(value)));
 }
 
-/** Returns a key's fields. A key without fields is one part with an empty name. */
-function partsOf(key: Value): [string, unknown][] {
-  return isStruct(key) ? Object.entries(key) : [['', key]];
+/** Returns the values in a key, from all depths of its structs. */
+function partsOf(value: Value, path: string): KeyPart[] {
+  return isStruct(value) ? Object.entries(value).flatMap(([name, inner]) => partsOf(inner, `${path}${name}\0`)) : [{ path, value }];
 }

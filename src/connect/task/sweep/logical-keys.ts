@@ -2,9 +2,9 @@
  * Reads keys as a consumer that compares their values does. A key's bytes can change while the row stays the same, as when its column goes
  * from INT to BIGINT, or the key gains a column.
  */
+
 import { toBase64 } from '../../../base/base64.ts';
 import { byIdentity } from '../../../base/cache.ts';
-import { isObject } from '../../../base/json/exact.ts';
 import { JsonNumber } from '../../../base/json/tree.ts';
 import { Decimal } from '../../../values/decimal.ts';
 import { parseText } from '../../../values/json/format.ts';
@@ -13,6 +13,7 @@ import { isOutage } from '../../api/errors.ts';
 import type { Converter } from '../../api/plugin.ts';
 import type { Data, Value } from '../../api/record.ts';
 import { canonicalJson } from '../../cluster/source-offsets.ts';
+import { isStruct } from '../../converters/fit.ts';
 import type { KeyedRecord } from './topic-reader.ts';
 
 export interface LogicalKey {
@@ -68,12 +69,8 @@ function readWithoutConverter(key: Uint8Array): Data {
   }
 }
 
-export function isStruct(value: Value): value is Record<string, Value> {
-  return isObject(value) && [null, Object.prototype].includes(Object.getPrototypeOf(value));
-}
-
 /** Gives the same text for the same number in any type, and for a text with its digits. */
-function textOf(value: Value): string {
+export function textOf(value: Value): string {
   if (value instanceof Uint8Array) return toBase64(value);
   if (value instanceof Decimal || value instanceof JsonNumber) {
     const digits = value instanceof JsonNumber ? value.text : value.toString();

@@ -4,7 +4,7 @@ import { Decimal } from '../../../values/decimal.ts';
 import type { ConnectRecord, Value } from '../../api/record.ts';
 import type { ProbeResult } from '../../api/resync.ts';
 import { canonicalJson } from '../../cluster/source-offsets.ts';
-import { isStruct } from '../sweep/logical-keys.ts';
+import { isStruct } from '../../converters/fit.ts';
 
 type Probe = (record: ConnectRecord) => Promise<ProbeResult>;
 
