@@ -130,12 +130,6 @@ export class MysqlConnection implements Connection {
 
   readonly close = (): void => this.#session.close();
 
-  readonly #warnOfZeroDate = (): void =>
-    this.#context.warn(
-      'zero-date',
-      'A date with a month or day of zero has become null. To keep such dates, cast them to CHAR in a query.',
-    );
-
   #send(text: string): { readonly fetch: Cursor; readonly readers: readonly FieldReader[] } {
     // Refuse an oversized statement here. The server would close the connection, which would look like an outage.
     if (3 * text.length > this.#maxStatementBytes && Buffer.byteLength(text) > this.#maxStatementBytes)
@@ -145,11 +139,13 @@ export class MysqlConnection implements Connection {
     let wanted = 0;
     let isEnded = false;
     let refusal: Error | undefined;
+    /** The first column that has had a zero date. */
+    let zeroDated: string | undefined;
     if (this.isOpen)
       this.#session.client
         .query({ sql: text })
         .on('fields', (fields: FieldPacket[] | undefined) =>
-          readers.push(...(fields ?? []).map((each) => fieldReader(each, this.#warnOfZeroDate))),
+          readers.push(...(fields ?? []).map((each) => fieldReader(each, () => (zeroDated ??= each.name)))),
         )
         .on('result', (cells) => {
           if (!Array.isArray(cells)) return;
@@ -172,6 +168,7 @@ export class MysqlConnection implements Connection {
       while (!isReady()) await this.#changed();
       const failure = refusal ?? (rows.length >= count || (isEnded && this.isOpen) ? undefined : this.#session.failure);
       if (failure !== undefined) throw this.#session.errorOf(failure);
+      if (zeroDated !== undefined && !this.#target.nullsZeroDates) throw zeroDateError(zeroDated);
       return rows.splice(0, count);
     };
     return { fetch, readers };
@@ -182,4 +179,11 @@ export class MysqlConnection implements Connection {
     const { queryTimeoutMs } = this.#target;
     return queryTimeoutMs === 0 ? changed : this.#context.within(queryTimeoutMs, this.#session.place, changed).catch(this.#session.fail);
   }
+}
+
+function zeroDateError(column: string): ConnectorError {
+  return new ConnectorError(
+    `The column ${column} has a date that no calendar has, such as 0000-00-00. Store NULL or a real date, or cast the column to CHAR in a ` +
+      'query. To read such dates as null, add zeroDateTimeBehavior=CONVERT_TO_NULL to connection.url.',
+  );
 }

@@ -14,6 +14,8 @@ export interface MysqlTarget {
   readonly connectTimeoutMs: number;
   /** The timeout of a query, in milliseconds, or 0 for no limit. */
   readonly queryTimeoutMs: number;
+  /** Whether a date with a month or day of zero is read as null. Otherwise it is an error, as in MySQL's driver. */
+  readonly nullsZeroDates: boolean;
   readonly parameters: ReadonlyMap<string, string>;
 }
 
@@ -61,6 +63,7 @@ export function parseMysqlUrl(url: string, properties: Readonly<Record<string, s
     sslMode: sslModeOf(url, parameters),
     connectTimeoutMs: milliseconds('connectTimeout') || 10_000,
     queryTimeoutMs: milliseconds('socketTimeout'),
+    nullsZeroDates: /^convert_?to_?null$/i.test(parameters.get('zeroDateTimeBehavior') ?? ''),
   };
 }
 

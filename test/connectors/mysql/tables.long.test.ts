@@ -42,6 +42,8 @@ const TYPES = [
   ['POINT', 'POINT(1, 2)', 'POINT(-0.5, 0)'],
 ] as const;
 
+const withParameter = (url: string, parameter: string) => `${url}${url.includes('?') ? '&' : '?'}${parameter}`;
+
 const opened = new AsyncDisposableStack();
 const servers = {} as Record<Kind, Mysql>;
 beforeAll(async () => {
@@ -66,6 +68,7 @@ async function start(kind: Kind, statements = '', options: Partial<TestConnectOp
     ...database,
     sinkConfig,
     sourceConfig,
+    zeroAsNull: { 'connection.url': withParameter(sourceConfig['connection.url'], 'zeroDateTimeBehavior=CONVERT_TO_NULL') },
     ids,
     sink: (config: GivenConfig) => kit.connect.create('c', { ...sinkConfig, ...config }),
     source: (config: GivenConfig) => kit.connect.create('in', { ...sourceConfig, ...config }),
@@ -133,11 +136,13 @@ describe.each(['MySQL', 'MariaDB'] as const)('in %s, types', (kind) => {
     ]);
   });
 
-  it('that Connect lacks are null or bad', async () => {
+  it('that Connect lacks are bad, and a zero date is null only on request', async () => {
     const table = `CREATE TABLE t (${ID}, day DATE NOT NULL, at DATETIME NOT NULL, span TIME);
       INSERT INTO t VALUES (1, '0000-00-00', '2026-01-00', NULL), (2, '1970-01-02', '1970-01-01', '100:00'), (3, '1970-01-02', '1970-01-01', '00:01')`;
-    const { source, values, until } = await start(kind, table);
-    await source({ mode: 'incrementing', ...PLAIN, 'errors.tolerance': 'all' });
+    const { source, values, until, connect, zeroAsNull } = await start(kind, table);
+    await source({ mode: 'incrementing', ...PLAIN });
+    expect(await connect.failure('in', '30s')).toMatch(/The column day has a date that no calendar has/);
+    await source({ mode: 'incrementing', ...PLAIN, 'errors.tolerance': 'all', ...zeroAsNull });
     const expected = ['{"id":1,"day":null,"at":null,"span":null}', '{"id":3,"day":1,"at":0,"span":60000}'];
     await until(async () => expect(await values('t')).toEqual(expected));
   });
@@ -249,17 +254,14 @@ describe.each(['MySQL', 'MariaDB'] as const)('in %s, the source', (kind) => {
     const warnings: unknown[] = [];
     const log: Logger = { ...silentLogger, warn: (event, fields) => void warnings.push([event, fields?.['rows']]), child: () => log };
     const table = `CREATE TABLE t (${ID}, at ${type} NOT NULL); INSERT INTO t VALUES (1, 0), (3, ${other})`;
-    const { source, hasIds, session } = await start(kind, table, { log });
-    await source({ mode: 'timestamp+incrementing', 'timestamp.column.name': 'at', 'db.timezone': zone, ...PLAIN });
+    const { source, hasIds, session, zeroAsNull } = await start(kind, table, { log });
+    await source({ mode: 'timestamp+incrementing', 'timestamp.column.name': 'at', 'db.timezone': zone, ...PLAIN, ...zeroAsNull });
     await hasIds([1, 3]);
     await session.query("INSERT INTO t VALUES (2, '1971-01-01')");
     await hasIds([1, 3, 2]);
     await session.query("UPDATE t SET at = '2020-01-01' WHERE id = 1");
     await hasIds([1, 3, 2, 1]);
-    expect(warnings.sort()).toEqual([
-      ['connect.warning', undefined],
-      ['jdbc.rows-without-time', 2],
-    ]);
+    expect(warnings).toEqual([['jdbc.rows-without-time', 2]]);
   });
 
   it('names the column that holds a TIME outside a day', async () => {
