@@ -57,10 +57,15 @@ export async function requireKnownTypes(context: Parameters<typeof hasOwnSource>
 
 /** Returns a row of plain JSON with what `convert` makes of each VariableScaleDecimal in it. */
 export function withPlainDecimals(row: Struct, convert: (decimal: Decimal) => Value): Struct {
-  if (!Object.values(row).some(isPlainDecimal)) return row;
+  if (!hasPlainDecimal(row)) return row;
   const fields = Object.entries(row).map(([name, value]) => {
     const decimal = variableDecimalOf({ value });
     return [name, decimal === undefined ? value : convert(decimal)];
   });
   return Object.fromEntries(fields);
+}
+
+function hasPlainDecimal(row: Struct): boolean {
+  for (const name in row) if (isPlainDecimal(row[name] ?? null)) return true;
+  return false;
 }

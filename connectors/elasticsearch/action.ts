@@ -115,9 +115,8 @@ export function uniqueIdOf({ topicId }: SinkContext<Config>, { record: { origin 
 /** Leaves fields out of a row. The server allows no field `_id`, and a MongoDB document's is in its key. */
 function withoutFields(record: SinkRecord, isLeftOut: (name: string, value: Value) => boolean): SinkRecord {
   const { value, valueSchema: schema } = record;
-  const entries = isObject(value) ? Object.entries(value) : [];
-  if (!entries.some((entry) => isLeftOut(...entry))) return record;
-  const kept = Object.fromEntries(entries.filter((entry) => !isLeftOut(...entry)));
+  if (!isObject(value) || !Object.keys(value).some((name) => isLeftOut(name, value[name] ?? null))) return record;
+  const kept = Object.fromEntries(Object.entries(value).filter((entry) => !isLeftOut(...entry)));
   const fields = schema?.fields?.filter(({ name }) => Object.hasOwn(kept, name));
   return { ...record, value: kept, valueSchema: schema && { ...schema, fields } };
 }

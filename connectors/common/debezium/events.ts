@@ -24,10 +24,13 @@ export function envelopeOf({ key, valueSchema: schema, value }: SinkRecord): Str
   if (schema?.name?.endsWith('.Envelope')) return envelope;
   // A row may have columns named op, source and after too. Its schema's name shows that, or that it has its key's fields beside them.
   if (schema?.name?.endsWith('.Value') || !OPERATIONS.has(envelope['op'])) return undefined;
-  const isRowField = (name: string) => !ENVELOPE_FIELDS.has(name) && Object.hasOwn(envelope, name);
+  if (!isObject(key)) return envelope;
   const row = envelope['after'] ?? envelope['before'];
-  const isOnlyOutside = (name: string) => isRowField(name) && !(isObject(row) && Object.hasOwn(row, name));
-  return isObject(key) && Object.keys(key).some(isOnlyOutside) ? undefined : envelope;
+  for (const name in key) {
+    const isInRow = isObject(row) && Object.hasOwn(row, name);
+    if (!isInRow && !ENVELOPE_FIELDS.has(name) && Object.hasOwn(envelope, name)) return undefined;
+  }
+  return envelope;
 }
 
 /**

@@ -1,5 +1,5 @@
 /** Finds the values that a column would round. PostgreSQL and MySQL do that to numbers and times without an error. */
-import type { Data } from 'flotilla/connect';
+import { type Data, Decimal } from 'flotilla/connect';
 import type { Column, TextValue } from '../dialect.ts';
 import { digitsOf } from './values.ts';
 import { rangeOf, shapeOf } from './widening.ts';
@@ -33,7 +33,11 @@ function testOf(column: Column): RoundingTest | null {
   if (range.kind === 'float') return floatTest(range.isSingle);
   const scale = range.kind === 'decimal' ? range.scale : 0;
   if (scale === Number.POSITIVE_INFINITY) return null;
-  return (data) => !Number.isInteger(data.value) && (shapeOf(numberText(data))?.scale ?? 0) > scale;
+  return (data) => {
+    const { value } = data;
+    if (Number.isInteger(value) || typeof value === 'bigint' || (value instanceof Decimal && value.scale <= scale)) return false;
+    return (shapeOf(numberText(data))?.scale ?? 0) > scale;
+  };
 }
 
 function timeTest({ declared }: Column): RoundingTest {
