@@ -35,8 +35,12 @@ export function isCaptured(record: SinkRecord): boolean {
   if (valueSchema === undefined ? record.value === null && keySchema?.name?.endsWith('.Key') : isCapturedRow(record)) return true;
   if (envelopeOf(record) !== undefined) return true;
   if (!headers.some(({ key }) => key.startsWith('__debezium.context.'))) return false;
-  // The events of an outbox keep those headers, and their router adds `id`. No such event replaces an earlier one with its key.
-  return !headers.some(({ key }) => key === 'id') && !isSchemaChange(record);
+  return !isOutboxEvent(record) && !isSchemaChange(record);
+}
+
+/** An outbox's event keeps the headers of capture, but replaces no earlier one. Its router adds `id`, and makes one column the key. */
+function isOutboxEvent({ key, headers }: SinkRecord): boolean {
+  return !isObject(key) && headers.some((header) => header.key === 'id');
 }
 
 /** Change capture gives the schemas of a table the names `TOPIC.Key`, `TOPIC.Value` and `TOPIC.Envelope`. */

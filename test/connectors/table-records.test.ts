@@ -16,6 +16,7 @@ test.each<[string, Partial<SinkRecord>, boolean]>([
   ['an ordinary record', {}, false],
   ['an ordinary tombstone', { value: null }, false],
   ["an outbox's event", { key: '1', ...headers(CONTEXT, 'id') }, false],
+  ['a flat row whose id was copied into a header', headers(CONTEXT, 'id'), true],
   ['a schema change', { value: { ddl: '', databaseName: 'shop', source: {} }, ...headers(CONTEXT) }, false],
 ])('whether %s is a record of a table', (_, parts, expected) => {
   expect(isTableRecord(recordOf(parts))).toBe(expected);
