@@ -1,6 +1,6 @@
 /** Creates each index or data stream before its first record, and gives it a mapping if it has none. */
 import { ConnectorError, plainJson, type SinkContext, type SinkRecord } from 'flotilla/connect';
-import { refusePartialCopy } from '../common/earlier-records.ts';
+import { PartialCopyGuard } from '../common/earlier-records.ts';
 import type { BulkAction, IndexTarget } from './action.ts';
 import { mappingOf, PLAIN_COPY_MAPPING } from './document.ts';
 import type { Answer, Server } from './server.ts';
@@ -11,14 +11,14 @@ export const MAX_REMEMBERED = 10_000;
 
 export class Indices {
   readonly #server: Server;
-  readonly #context: SinkContext<Config>;
+  readonly #guard: PartialCopyGuard;
   readonly #config: Config;
   /** The indices that exist, and whether each has a mapping. */
   readonly #known = new Map<string, boolean>();
 
   constructor(server: Server, context: SinkContext<Config>) {
     this.#server = server;
-    this.#context = context;
+    this.#guard = new PartialCopyGuard(context, ({ topic }) => [topic]);
     this.#config = context.config;
   }
 
@@ -48,7 +48,8 @@ export class Indices {
     if (found.status === 404) {
       if (this.#config['external.resource.usage'] !== 'disabled')
         throw new ConnectorError(`${index} does not exist. Create it, or correct topic.to.external.resource.mapping.`);
-      if (form.isCopy) await refusePartialCopy(this.#context, `The index ${index}`, first, ({ topic }) => topic === first.topic);
+      const exists = async () => (await this.#server.request('GET', `${path}/_mapping`)).status !== 404;
+      if (form.isCopy) await this.#guard.check({ id: first.topic, title: `The index ${index}`, first, exists });
       const isStream = isDataStream(this.#config);
       const created = await this.#server.request('PUT', isStream ? `/_data_stream${path}` : path);
       const advice = isStream ? 'A data stream needs an index template that matches its name.' : "Create it, or check the user's rights.";

@@ -93,6 +93,8 @@ export interface StatementShape {
   /** The columns, in the order of each row's values. They include those of the key. */
   readonly columns: readonly string[];
   readonly key: readonly string[];
+  /** Further columns, which an upsert sets to their defaults also in an existing row. */
+  readonly defaulted?: readonly string[] | undefined;
 }
 
 /** Returns the shape and the rows with only these columns. */

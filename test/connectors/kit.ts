@@ -15,6 +15,7 @@ export const TOLERANT = { 'errors.tolerance': 'all', 'errors.deadletterqueue.top
 
 export interface Sent {
   readonly key?: string;
+  readonly partition?: number;
   readonly value: string | null;
   readonly headers?: Readonly<Record<string, string>>;
 }
@@ -27,8 +28,8 @@ export async function startConnect(options: TestConnectOptions) {
   const client = await cluster.client();
   const producer = client.producer();
   const topics = new Set<string>();
-  const send = async (topic: string, records: readonly (Sent | string)[]) => {
-    if (!topics.has(topic)) await client.admin.createTopic({ name: topic, partitions: 1 });
+  const send = async (topic: string, records: readonly (Sent | string)[], partitions = 1) => {
+    if (!topics.has(topic)) await client.admin.createTopic({ name: topic, partitions });
     topics.add(topic);
     await producer.sendBatch(
       topic,

@@ -1,6 +1,7 @@
-/** The stored notice of a resync, and a sink's state. Never change these texts: later releases must read them. */
+/** The stored notice of a resync, and a sink's state and notes. Never change these texts: later releases must read them. */
 import { expect, it } from 'vitest';
 import { openSweeps } from '../../src/admin/flows/sweep-findings.ts';
+import { noteRecord } from '../../src/connect/cluster/sink-notes.ts';
 import { noticeRecord } from '../../src/connect/cluster/sweep-log.ts';
 import { parseSweepEntry, type SweepEntry, sweepStateKey } from '../../src/contracts/connect-sweeps.ts';
 
@@ -25,4 +26,8 @@ it('reads version 1, and passes over offsets and later versions', () => {
   expect(openSweeps(entries)).toEqual([{ connector: 'copy', topic: 'shop.orders', plugin: 'jdbc-sink', created: 7, obstacle: 'expired' }]);
   expect(parseSweepEntry({ version: 2 }, NOTICE.key)).toBeUndefined();
   expect(parseSweepEntry({ version: 1 }, '["in",{}]')).toBeUndefined();
+});
+
+it("writes version 1 of a sink's note", () => {
+  expect(noteRecord('copy', 'a"b')).toEqual({ key: '{"notes":"copy","text":"a\\"b"}', value: '{"version":1}', partition: 0 });
 });

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import { ConnectorError, DataError, type Held, OutageError, type SinkContext, type SinkPartition, type SinkRecord } from 'flotilla/connect';
 import { assert } from '../../common/assert.ts';
-import { hasRecord } from '../../common/earlier-records.ts';
+import { someRecord } from '../../common/earlier-records.ts';
 import { formatNames } from '../../common/names.ts';
 import type { Config } from '../settings.ts';
 import {
@@ -16,6 +16,9 @@ import {
   writeOffsets,
 } from '../table/offsets.ts';
 import type { Table } from '../table/table.ts';
+
+/** Bounds the second check for a rollback. A table to which few records are routed would otherwise cost its topic at each start. */
+const MAX_SEARCHED_OFFSETS = 100_000;
 
 /** One table's progress in one topic partition, while that partition is assigned to the task. */
 export interface SourceProgress extends SinkPartition {
@@ -267,12 +270,15 @@ export class TableProgress {
    * Whether the connector's group has acknowledged a record that the table should have, and lacks. That reveals a rollback in Nessie even
    * if the copy of the offsets is missing or behind. A gap alone proves nothing, because transactions and filters leave gaps too.
    */
-  #lacksRecords(
+  async #lacksRecords(
     { topic, partition, offset }: PartitionOffsets,
     firstOffset: number,
     wouldWrite: (record: SinkRecord) => boolean,
   ): Promise<boolean> {
-    return hasRecord(this.#context, { topic, partition, offset: offset + 1 }, firstOffset, wouldWrite);
+    const start = offset + 1;
+    if (start >= firstOffset) return false;
+    const end = Math.min(firstOffset, start + MAX_SEARCHED_OFFSETS);
+    return someRecord(this.#context.readAgain({ topic, partition, offset: start }, end), wouldWrite);
   }
 
   #loadOffsets(): TableOffsets {

@@ -13,7 +13,7 @@ import {
   type SinkRecord,
   type SinkResync,
 } from 'flotilla/connect';
-import { refusePartialCopy } from '../../common/earlier-records.ts';
+import { PartialCopyGuard } from '../../common/earlier-records.ts';
 import { requireKnownTypes } from '../../common/schemaless.ts';
 import { isTableRecord, isViewRecord, withTextKey } from '../../common/table-records.ts';
 import { changeOf } from '../rows/changes.ts';
@@ -51,6 +51,7 @@ export class IcebergSink {
   readonly #lake: Lake;
   readonly #spool: Spool;
   readonly #tablesOf: (record: SinkRecord) => readonly string[];
+  readonly #guard: PartialCopyGuard;
   readonly #writers = new Map<string, TableWriter>();
   /** The first offset that the task received from each topic partition. */
   readonly #firstOffsets = new Map<string, number>();
@@ -66,6 +67,7 @@ export class IcebergSink {
     this.#lake = lake;
     this.#spool = new Spool(context.scratchFile);
     this.#tablesOf = createRouter(context.config);
+    this.#guard = new PartialCopyGuard(context, this.#tablesOf);
   }
 
   static async open(context: SinkContext<Config>): Promise<IcebergSink> {
@@ -167,8 +169,8 @@ export class IcebergSink {
   #keyed(name: string, record: SinkRecord): SinkRecord {
     const { config } = this.#context;
     if (!isViewRecord(record) || config['iceberg.tables.upsert-mode-enabled'] === false) return record;
-    if (tableConfigOf(config, name).idColumns.length > 0) return record;
-    return this.#writers.get(name)?.hasKeyColumn === false ? record : withTextKey(record);
+    const hasTextKey = this.#writers.get(name)?.hasTextKey ?? tableConfigOf(config, name).idColumns.length === 0;
+    return hasTextKey ? withTextKey(record) : record;
   }
 
   #leaveOut(record: SinkRecord): void {
@@ -221,8 +223,9 @@ export class IcebergSink {
       if (kind === 'tombstone' && !deletes) ignore(record, TOMBSTONE);
       if (kind !== 'append' && kind !== 'upsert') return undefined;
       checkArrival(this.#context, name, undefined, { topic: record.topic, changesRows: kind === 'upsert' }, []);
-      const isForTable = (each: SinkRecord) => this.#tablesOf(each).includes(name);
-      if (kind === 'upsert' && isTableRecord(record)) await refusePartialCopy(this.#context, `The table ${name}`, record, isForTable);
+      const exists = async () => (await Table.load(this.#lake, name)) !== undefined;
+      if (kind === 'upsert' && isTableRecord(record))
+        await this.#guard.check({ id: name, title: `The table ${name}`, first: record, exists });
       const rows = samples() as [RowSample, ...RowSample[]];
       const newValues = newValuesOf(rows, () => false);
       await requireKnownTypes(this.#context, newValues);

@@ -97,9 +97,10 @@ export class TableWriter {
     return this.#cachedView;
   }
 
-  /** Whether the table has the column for the text of a view's key. */
-  get hasKeyColumn(): boolean {
-    return this.#view.mapping.find(KEY_COLUMN) !== undefined;
+  /** Whether the text of its key identifies a view's row in this table. */
+  get hasTextKey(): boolean {
+    const { mapping } = this.#view;
+    return !mapping.hasChosenIds && mapping.find(KEY_COLUMN) !== undefined;
   }
 
   changeOf(record: SinkRecord): RowChange {

@@ -262,7 +262,7 @@ function buildStatement(shape: StatementShape, rows: readonly TextRow[]): string
   const insert = `INSERT INTO ${target} (${listOf(columns)}) VALUES (${rows.map((row) => row.join(',')).join('),(')})`;
   if (action === 'insert') return insert;
   if (action === 'insert-new') return `${insert} ON DUPLICATE KEY UPDATE ${comparison(shape, columns.map(isSameValue))}`;
-  const changes = others.map((name) => `${quoted(name)} = VALUES(${quoted(name)})`);
+  const changes = [...others, ...(shape.defaulted ?? [])].map((name) => `${quoted(name)} = VALUES(${quoted(name)})`);
   return `${insert} ON DUPLICATE KEY UPDATE ${changes.join(', ') || `${quoted(key[0] ?? '')} = ${quoted(key[0] ?? '')}`}`;
 }
 

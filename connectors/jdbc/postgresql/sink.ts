@@ -197,7 +197,7 @@ function buildStatement(shape: StatementShape, rowCount: number): string {
     const insert = `INSERT INTO ${target} AS t (${listOf(columns)})${overriding} VALUES (${parametersOf(shape, rowCount).join('),(')})`;
     if (action === 'insert') return insert;
     if (action === 'insert-new') return `${insert} ON CONFLICT (${listOf(key)}) DO NOTHING RETURNING 1`;
-    const changes = others.map((name) => `${quoted(name)} = EXCLUDED.${quoted(name)}`);
+    const changes = [...others, ...(shape.defaulted ?? [])].map((name) => `${quoted(name)} = EXCLUDED.${quoted(name)}`);
     return `${insert} ON CONFLICT (${listOf(key)}) DO ${changes.length > 0 ? `UPDATE SET ${changes.join(', ')}` : 'NOTHING'}`;
   }
   const { values, given, matches } = valuesOf(shape, rowCount);

@@ -24,7 +24,7 @@ export function resolveConfig(given: GivenConfig, isCopy: boolean): SinkConfig {
     'auto.evolve': given['auto.evolve'] ?? isCopy,
     isCopy,
     choosesMode: given['insert.mode'] === undefined,
-    choosesKey: isCopy && mode === 'upsert' && given['pk.mode'] === undefined && given['pk.fields'].length === 0,
+    choosesKey: isCopy && mode !== 'insert' && given['pk.mode'] === undefined && given['pk.fields'].length === 0,
     mayKeepDeleted: given['delete.enabled'] === false,
   };
 }

@@ -1,15 +1,14 @@
 /** Groups the rows of one table into statements, and keeps their order. */
 
-import { DataError, type SinkContext, type SinkRecord, type Value } from 'flotilla/connect';
+import { DataError, type SinkRecord, type Value } from 'flotilla/connect';
 import { placeholderTest } from '../../common/placeholder.ts';
 import { type Column, quotedName, type SinkDialect, type StatementShape, type TableName, type TextValue } from '../dialect.ts';
 import type { Columns } from './columns.ts';
-import type { Mapping } from './mapping.ts';
-import { isMarkOf } from './marks.ts';
 import { isRounded } from './rounding.ts';
 import { areSame, type Cell, type SinkRow } from './rows.ts';
 import type { SinkConfig } from './settings.ts';
 import { needsColumn } from './tables.ts';
+import type { LostColumns } from './topic-columns.ts';
 import { standInFor } from './unavailable.ts';
 import { widerTypeOf } from './widening.ts';
 
@@ -32,21 +31,16 @@ export class StatementBuilder {
   readonly #columns: Columns | undefined;
   readonly #config: SinkConfig;
   readonly #dialect: SinkDialect;
-  readonly #context: SinkContext<SinkConfig>;
-  readonly #mapping: Mapping;
+  readonly #lost: LostColumns | undefined;
   readonly #isPlaceholder: (value: Value) => boolean;
   /** The keys in the last statement. One upsert cannot change a row twice. */
   readonly #keys = new Set<string>();
   /** The number of characters in the last statement's values. */
   #length = 0;
-  /** The last result of {@link #clearedColumns}. Rows with the same fields share their `byName`. */
-  #cleared: { readonly layout: SinkRow['byName']; readonly columns: readonly Column[] } | undefined;
 
-  /** `columns` is undefined if the table does not exist. */
-  constructor(table: TableName, columns: Columns | undefined, context: SinkContext<SinkConfig>, dialect: SinkDialect, mapping: Mapping) {
-    const { config } = context;
-    this.#context = context;
-    this.#mapping = mapping;
+  /** `columns` is undefined if the table does not exist, and `lost` unless the rows are upserted into it. */
+  constructor(table: TableName, columns: Columns | undefined, config: SinkConfig, dialect: SinkDialect, lost: LostColumns | undefined) {
+    this.#lost = lost;
     this.#table = table;
     this.#columns = columns;
     this.#config = config;
@@ -85,14 +79,16 @@ export class StatementBuilder {
       if (cell.isKey) keyValues += `${text}\0`;
     }
     if (columns.length === 0) throw new DataError('The record has only nulls, and the table has no column for them.');
-    const lacksColumns = columns.length < (this.#columns?.all.length ?? 0);
-    if (action === 'upsert' && lacksColumns)
-      for (const column of this.#clearedColumns(row)) {
+    let defaulted: string[] | undefined;
+    for (const column of (action === 'upsert' && this.#lost?.get(row.byName)) || []) {
+      if (column.isRequired) defaulted = [...(defaulted ?? []), column.name];
+      else {
         columns.push(column.name);
         values.push(this.#dialect.valueOf({ value: null }, column));
       }
+    }
     if (action === 'update' && columns.length === key.length) return;
-    const shape = { action, table: this.#table, columns, key };
+    const shape = { action, table: this.#table, columns, key, defaulted };
     const keyText = changesRow ? keyValues : undefined;
     let last = this.all.at(-1);
     const isAlike = last && isSameShape(last.shape, shape) && areSame(last.unavailable, unavailable);
@@ -106,26 +102,6 @@ export class StatementBuilder {
     this.#length += length;
     last.rows.push({ record, values });
     if (keyText !== undefined) this.#keys.add(keyText);
-  }
-
-  /**
-   * Returns the columns that an upsert sets to null, because its record is a whole row and has no field for them. A record of plain JSON
-   * may have only some fields. So may any other topic's record, unless the table is that topic's alone.
-   */
-  #clearedColumns({ record, cells, byName }: SinkRow): readonly Column[] {
-    const columns = this.#columns;
-    if (columns === undefined) return [];
-    const isOwn = isMarkOf(this.#context, record.origin.topic, columns.mark);
-    if (!this.#config.isCopy && !(isOwn && record.valueSchema?.type === 'struct')) return [];
-    if (this.#cleared?.layout === byName) return this.#cleared.columns;
-    const written = new Set(cells.map(({ name }) => columns.get(name)));
-    // The defaults in the sink's own table are the source's. Any other default marks a column that is not from the topic.
-    const isFilledOtherwise = ({ isRequired, isKey, isSerial, isGenerated, hasDefault, hasClockDefault }: Column) =>
-      isRequired || isKey || isSerial || isGenerated || hasClockDefault || (hasDefault && !isOwn);
-    const isCleared = (column: Column) =>
-      !written.has(column) && !isFilledOtherwise(column) && this.#mapping.mayWrite(record.topic, column.name);
-    this.#cleared = { layout: byName, columns: columns.all.filter(isCleared) };
-    return this.#cleared.columns;
   }
 
   #actionOf({ effect, key }: SinkRow): StatementShape['action'] {
@@ -165,5 +141,6 @@ export class StatementBuilder {
 }
 
 function isSameShape(shape: StatementShape, next: StatementShape): boolean {
-  return shape.action === next.action && areSame(shape.columns, next.columns) && areSame(shape.key, next.key);
+  const hasSameDefaults = shape.defaulted?.join() === next.defaulted?.join();
+  return shape.action === next.action && areSame(shape.columns, next.columns) && areSame(shape.key, next.key) && hasSameDefaults;
 }

@@ -1,6 +1,6 @@
 /** Looks up the sink's target tables on one database connection, and creates them or adds columns to them. */
 import { ConnectorError, type SinkContext, type SinkRecord } from 'flotilla/connect';
-import { refusePartialCopy } from '../../common/earlier-records.ts';
+import { PartialCopyGuard } from '../../common/earlier-records.ts';
 import { requireKnownTypes } from '../../common/schemaless.ts';
 import { isCaptured } from '../../common/table-records.ts';
 import { type Connection, type NewColumn, quotedName, type TableName } from '../dialect.ts';
@@ -35,10 +35,12 @@ export class Tables {
   readonly #known = new Map<string, Columns>();
   readonly #seen: Set<string>;
   readonly #mapping: Mapping;
+  readonly #guard: PartialCopyGuard;
 
   /** @param seen The names of the tables that this session or an earlier one has found. */
   constructor(context: SinkContext<SinkConfig>, connection: Connection, seen: Set<string>, mapping: Mapping) {
     this.#mapping = mapping;
+    this.#guard = new PartialCopyGuard(context, (record) => [mapping.targetOf(record)]);
     this.#seen = seen;
     this.#context = context;
     this.#connection = connection;
@@ -64,8 +66,9 @@ export class Tables {
     if (known !== undefined && hasAll(known)) return known;
     const found = await this.describe(table);
     if (found === undefined && !config['auto.create']) throw missingTable(table);
+    const wasDropped = found === undefined && this.#seen.has(quotedName(table));
     if (found === undefined) await this.#refusePartialCopy(table, written[0]?.record);
-    if (found === undefined && this.#seen.has(quotedName(table))) this.#warnOfDropped(quotedName(table));
+    if (wasDropped) this.#warnOfDropped(quotedName(table));
     if (found !== undefined && (hasAll(found) || !config['auto.evolve'])) return found;
     const captured = written.filter(({ record }) => isCaptured(record));
     const newValues = captured.flatMap(({ record, cells }) => cells.flatMap((cell) => (found?.get(cell.name) ? [] : { ...cell, record })));
@@ -77,9 +80,8 @@ export class Tables {
   async #refusePartialCopy(table: TableName, first: SinkRecord | undefined): Promise<void> {
     const { config } = this.#context;
     if (first === undefined || !config.isCopy || config['insert.mode'] !== 'upsert') return;
-    const target = this.#mapping.targetOf(first);
-    const isForTable = (record: SinkRecord) => this.#mapping.targetOf(record) === target;
-    await refusePartialCopy(this.#context, `The table ${quotedName(table)}`, first, isForTable);
+    const exists = async () => (await this.describe(table)) !== undefined;
+    await this.#guard.check({ id: this.#mapping.targetOf(first), title: `The table ${quotedName(table)}`, first, exists });
   }
 
   #warnOfDropped(name: string): void {

@@ -1,4 +1,5 @@
 /** Writes each batch in one transaction, without its bad rows. */
+
 import { ConnectorError, DataError, isSweepRecord, OutageError, type SinkContext, type SinkRecord } from 'flotilla/connect';
 import { isViewRecord, KEY_COLUMN, withTextKey } from '../../common/table-records.ts';
 import type { SharedConnection } from '../database.ts';
@@ -13,6 +14,7 @@ import { IncompleteRowError, StatementRunner } from './runner.ts';
 import type { SinkConfig } from './settings.ts';
 import { type Statement, StatementBuilder } from './statements.ts';
 import { Tables } from './tables.ts';
+import { TopicColumns } from './topic-columns.ts';
 import { TableWriters } from './writers.ts';
 
 /**
@@ -21,10 +23,6 @@ import { TableWriters } from './writers.ts';
  * find the rows that violate those, but then a row cannot refer to a later one.
  */
 const PASSES = ['whole', 'narrowing', 'immediate'] as const;
-/**
- * One of the ways to write a batch. `whole` is the first attempt. `narrowing` halves refused statements to find the bad rows. `immediate`
- * also checks deferred constraints after each statement.
- */
 type WritePass = (typeof PASSES)[number];
 /** `hasTextKey` says that a view's rows are identified by the text of their keys in this table. */
 type TableRows = { readonly table: TableName; readonly hasTextKey: boolean; readonly rows: SinkRow[] };
@@ -121,6 +119,7 @@ export class Writer {
   }
 
   async #plan(session: WriterSession, records: readonly SinkRecord[], bad: BadRecords): Promise<Statement[]> {
+    const { config } = this.#context;
     const dialect = session.connection.sink;
     const setAside = (record: SinkRecord, error: unknown) => {
       if (!(error instanceof DataError)) throw error;
@@ -154,9 +153,11 @@ export class Writer {
       const admitted = await this.#admit(session, group, bad);
       const found = await session.tables.find(table);
       const key = admitted.find((row) => row.key.length > 0)?.key;
-      if (found !== undefined && key !== undefined) await refuseHistory(this.#context.config, dialect, table, found, key);
+      if (found !== undefined && key !== undefined) await refuseHistory(config, dialect, table, found, key);
       const { columns, rows } = await session.evolution.prepare(table, admitted);
-      const statements = new StatementBuilder(table, columns, this.#context, dialect, this.#mapping);
+      const upserts = columns !== undefined && config['insert.mode'] === 'upsert';
+      const lost = upserts ? await new TopicColumns(this.#context, this.#mapping, table, columns).follow(rows, rowOf) : undefined;
+      const statements = new StatementBuilder(table, columns, config, dialect, lost);
       for (const row of rows) {
         try {
           statements.add(row);

@@ -119,6 +119,19 @@ export interface Report {
   readonly headers?: Readonly<Record<string, string | null>> | undefined;
 }
 
+/**
+ * A set of texts that a sink's tasks share, for what the other system cannot store. It outlives restarts, a reset of the offsets, and the
+ * connector itself. Nothing removes a note, so keep them few and short, and put no record's data into them.
+ */
+export interface SinkNotes {
+  /** Whether this task has added a note, or has seen it at its last {@link refresh}. */
+  has(text: string): boolean;
+  /** Reads the notes of earlier and other tasks. @throws an outage */
+  refresh(): Promise<void>;
+  /** Stores those of the notes that are new. @throws an outage */
+  add(texts: readonly string[]): Promise<void>;
+}
+
 export interface SinkContext<Config> extends TaskContext<Config> {
   /**
    * Rejects one record as bad. With `errors.tolerance=all` it is skipped and becomes a dead letter.
@@ -160,10 +173,16 @@ export interface SinkContext<Config> extends TaskContext<Config> {
   isDiscarded(stored: Position, checksum: number | undefined): Promise<boolean>;
   /**
    * Reads a partition again, from `start` to before the offset `end`, and yields the records as `write` would get them. It leaves out those
-   * that are deleted or cannot be converted.
+   * that are deleted or cannot be converted. The topic must be one of this `write`.
    * @throws an outage
    */
   readAgain(start: Position, end: number): AsyncIterable<SinkRecord>;
+  /**
+   * Returns the offsets before which the connector's tasks have acknowledged a topic's records, by partition.
+   * @throws an outage
+   */
+  acknowledged(topic: string): Promise<ReadonlyMap<number, number>>;
+  readonly notes: SinkNotes;
   /**
    * A text that describes how records are prepared before they reach the sink: the isolation level, the converters and the transforms. If
    * the text changes, the same offsets may bring different records. It leaves out passwords, but may have the values of placeholders, so

@@ -60,6 +60,15 @@ export function offsetRecord(connector: string, partition: Struct, offset: Struc
   return { key: offsetKey(connector, partition), value, partition: partitionOf(connector) };
 }
 
+/** Writes records to the offsets topic, outside of any transaction. */
+export async function appendToOffsets(client: Access['client'], records: readonly RecordToSend[], signal: AbortSignal): Promise<void> {
+  const producer = client.producer();
+  const results = await producer
+    .sendBatch(OFFSETS_TOPIC, records, { signal })
+    .finally(() => producer.close({ deadlineMs: 0 }).catch(() => {}));
+  for (const result of results) if (result.status === 'rejected') throw result.reason;
+}
+
 /** Returns a connector's offsets by their keys. Fence its tasks first, or the result may be out of date. */
 export async function readOffsets(access: Access, connector: string, signal: AbortSignal): Promise<Map<string, SourceOffset>> {
   return (await readSourceState(access, connector, signal)).offsets;

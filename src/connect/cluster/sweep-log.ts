@@ -17,6 +17,7 @@ import {
 } from '../../contracts/connect-sweeps.ts';
 import type { ResyncNotice } from '../api/resync.ts';
 import { OFFSETS_TOPIC } from './names.ts';
+import { appendToOffsets } from './source-offsets.ts';
 
 /** Builds the record that replaces a topic's notice. */
 export function noticeRecord({ id, tables, topic, topicId, from, to, isShared }: ResyncNotice): RecordToSend & { readonly key: string } {
@@ -74,11 +75,7 @@ export class SweepLog {
       value: state === undefined ? null : JSON.stringify(state),
       partition: SWEEPS_PARTITION,
     }));
-    const producer = this.#access.client.producer();
-    const results = await producer
-      .sendBatch(OFFSETS_TOPIC, records, { signal })
-      .finally(() => producer.close({ deadlineMs: 0 }).catch(() => {}));
-    for (const result of results) if (result.status === 'rejected') throw result.reason;
+    await appendToOffsets(this.#access.client, records, signal);
     await this.sync(signal);
   }
 }

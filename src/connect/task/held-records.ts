@@ -39,6 +39,12 @@ export class HeldRecords {
     return must(this.#entries.get(keyOf(partition)), 'the partition of a record that the sink was given').topicId;
   }
 
+  /** Returns the id of a topic of which the sink was given any partition. */
+  idOfTopic(topic: string): string {
+    const entries = [...this.#entries.values()].filter((entry) => entry.topic === topic);
+    return must(entries.find(({ hold }) => !hold.revoked) ?? entries[0], 'the topic of a record that the sink was given').topicId;
+  }
+
   /** Returns the offset of the partition's first record that the sink has accepted but not stored, or undefined if there is none. */
   firstOf(partition: SinkPartition): number | undefined {
     return this.#entries.get(keyOf(partition))?.held?.offset;

@@ -66,6 +66,7 @@ export async function* readAgain(attempt: Attempt, topicId: string, from: Positi
   const pipeline = await Pipeline.open(attempt, SILENT);
   for await (const stored of readRange(attempt, topic, { partition, start, end })) {
     const outcome = await convertAgain(pipeline, stored);
+    attempt.progress.stall.moved();
     if ('result' in outcome && outcome.result !== null) yield outcome.result;
   }
 }

@@ -1,4 +1,5 @@
 /** A sink's task. It is a member of the connector's consumer group, and acknowledges a record once the sink has written it. */
+
 import { abortable, onAbort, throwIfAborted } from '../../base/abort.ts';
 import { must } from '../../base/assert.ts';
 import { pause } from '../../base/pause.ts';
@@ -10,6 +11,7 @@ import { ConnectorError, findBrokenInvariant, isOutage, OutageError } from '../a
 import type { SinkRecord } from '../api/record.ts';
 import { isSweepRecord } from '../api/resync.ts';
 import type { ConfigOf, Settings } from '../api/settings.ts';
+import { StoredNotes } from '../cluster/sink-notes.ts';
 import { groupOf, type SinkConfig } from '../config/common.ts';
 import { classOf } from '../config/plugins.ts';
 import { type Attempt, cleanUp, createJobContext, createTaskContext } from './attempt.ts';
@@ -24,7 +26,7 @@ import { ReadAhead, sizeOf } from './read-ahead.ts';
 import { Reports } from './reports.ts';
 import { type ResyncReader, readAgain } from './resync-reader.ts';
 import { SinkLosses } from './sink-losses.ts';
-import { SinkSweeps } from './sink-sweeps.ts';
+import { fetchCommitted, SinkSweeps } from './sink-sweeps.ts';
 import { findMissingTopics, listSinkTopics, missingWarning, NO_MATCH } from './sink-topics.ts';
 import { wouldDeleteLiveRow } from './sweep/superseded.ts';
 import { requireWholeTables } from './tables/lost-rows.ts';
@@ -216,7 +218,9 @@ class SinkWriter {
       hasChangeSource: async (topic) => (await attempt.supervisor.otherSources(topic)).some((prefix) => prefix !== ''),
       checksum: ({ origin }) => recordChecksum(this.#storedOf(origin, 'asked for the checksum of')),
       isDiscarded: (stored, checksum) => isDiscarded(attempt, this.held.topicIdOf(stored), stored, checksum),
-      readAgain: (start, end) => readAgain(attempt, this.held.topicIdOf(start), start, end),
+      readAgain: (start, end) => readAgain(attempt, this.held.idOfTopic(start.topic), start, end),
+      acknowledged: (topic) => fetchCommitted(attempt, group, topic),
+      notes: new StoredNotes(attempt, attempt.job.connector, attempt.signal),
       conversion: describeConversion(attempt.resolved),
       clusterId: attempt.client.clusterId,
       isStale: () => this.#isStale(),

@@ -173,6 +173,7 @@ export class Scene {
       topicId: ({ topic }) => `${this.#topicId}-${topic}`,
       checksum: ({ offset }) => offset,
       isDiscarded: async () => false,
+      acknowledged: async () => new Map(),
       readAgain: (start, end) => this.#readAgain(start, end),
     };
     return context as SinkContext<Config>;

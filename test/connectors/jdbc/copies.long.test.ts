@@ -76,12 +76,29 @@ describe.each(['PostgreSQL', 'MySQL'] as const)('with %s', (kind) => {
 
   const start = (statements?: string) => startCopy(server(), 'jdbc-sink', statements);
 
-  it("uses the unique index of the user's table, and keeps the columns that are not the topic's", async () => {
-    const table = 'CREATE TABLE t (id int UNIQUE, n int, gone int, own int DEFAULT 7, note int); INSERT INTO t VALUES (1, 1, 1, 8, 9)';
-    const { add, sink, hasRows } = await start(table);
+  const OWN_TABLE = `CREATE TABLE t (id int UNIQUE, n int, gone int, rate int DEFAULT 3, stock int NOT NULL DEFAULT 4, own int DEFAULT 7, note int);
+    INSERT INTO t (id, own, note) VALUES (1, 8, 9)`;
+  const wide = event('c', 1, { ...n(1), gone: [INT, 1], rate: [INT, 1], stock: [INT, 1] });
+
+  it("clears the columns that the source has dropped, also after a restart, and keeps the user's own", async () => {
+    const { add, sink, hasRows, setState } = await start(OWN_TABLE);
+    await add(wide);
+    await sink();
+    await hasRows('SELECT * FROM t', ['1|1|1|1|1|8|9']);
+    await setState('STOPPED');
     await add(event('u', 1, n(2)));
-    await sink({ 'fields.whitelist': 'n,gone' });
-    await hasRows('SELECT * FROM t', ['1|2|NULL|8|9']);
+    await setState('RUNNING');
+    await hasRows('SELECT * FROM t', ['1|2|NULL|NULL|4|8|9']);
+  });
+
+  it('finds the dropped columns in the topic if it has no notes, as after an upgrade', async () => {
+    const { add, sink, hasRows } = await start(OWN_TABLE);
+    await add(wide);
+    await sink({ 'insert.mode': 'update' });
+    await hasRows('SELECT * FROM t', ['1|1|1|1|1|8|9']);
+    await sink({ 'fields.whitelist': 'n,gone,stock,note' });
+    await add(event('u', 1, n(2)));
+    await hasRows('SELECT * FROM t', ['1|2|NULL|1|4|8|9']);
   });
 
   const local = kind === 'MySQL' ? 'datetime' : 'timestamp';
@@ -158,6 +175,18 @@ describe('a sink', () => {
     await setState('RUNNING');
     await expect.poll(() => connect.status('c').then(({ tasks }) => tasks[0]?.state)).toBe('RUNNING');
     await hasRows('SELECT id FROM t ORDER BY id', ['1', '2', '3']);
+  });
+
+  it('stops if its table was dropped and had only the rows of another partition', async () => {
+    const { add, sink, hasRows, failure, run, setState, send } = await start();
+    await send('shop.orders', [{ ...event('c', 1), partition: 0 }], 2);
+    await sink();
+    await hasRows('SELECT COUNT(*) FROM t', ['1']);
+    await setState('STOPPED');
+    await run('DROP TABLE t');
+    await add({ ...event('c', 2), partition: 1 });
+    await setState('RUNNING');
+    expect(await failure()).toContain('the connector is past some rows');
   });
 
   it('appends the records of an ordinary topic, whatever their keys', async () => {
