@@ -74,7 +74,7 @@ export function writeJson({ topic, partition, offset, timestamp, key, value, hea
 /** Converts headers to an object. A repeated name gets an array of its values. */
 function headersObject(headers: readonly RecordHeader[], text: BytesToText) {
   const values = new Map<string, (string | null)[]>();
-  for (const { key, value } of headers) values.set(key, [...(values.get(key) ?? []), text(value)]);
+  for (const { key, value } of headers) values.getOrInsert(key, []).push(text(value));
   return Object.fromEntries([...values].map(([key, all]) => [key, all.length === 1 ? all[0] : all]));
 }
 

@@ -202,9 +202,7 @@ function overloadFindings({ reports }: HealthView): HealthFinding[] {
   const tallies = new Map<string, Tally>();
   for (const [brokerId, { limitedBy }] of reports) {
     if (limitedBy === undefined) continue;
-    const tally = tallies.get(limitedBy) ?? new Tally();
-    tallies.set(limitedBy, tally);
-    tally.add(() => String(brokerId));
+    tallies.getOrInsertComputed(limitedBy, () => new Tally()).add(() => String(brokerId));
   }
   return [...tallies].flatMap(([limit, tally]) => {
     const { cause, remedy } = limitTexts[limit] ?? { cause: `of the limit "${limit}"`, remedy: 'Reduce the load, or add brokers.' };
@@ -245,7 +243,7 @@ function balanceFindings(view: HealthView): HealthFinding[] {
   for (const broker of active) {
     const domains = domainsOf(broker);
     const sizes = `${sharedDomainCount('rack', domains, all)} ${sharedDomainCount('machine', domains, all)}`;
-    idsBySizes.set(sizes, [...(idsBySizes.get(sizes) ?? []), broker.brokerId]);
+    idsBySizes.getOrInsert(sizes, []).push(broker.brokerId);
   }
   return [...idsBySizes.values()].flatMap((ids) => unevenFindings(view, ids));
 }

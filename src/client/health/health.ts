@@ -138,11 +138,7 @@ function unwritableFindings({ unwritable, dataBrokers }: HealthView): HealthFind
 
 function troubleFindings({ reports }: HealthView): HealthFinding[] {
   const tallies = new Map<ReplicaTroubleKind, Tally>();
-  const tallyOf = (kind: ReplicaTroubleKind) => {
-    const tally = tallies.get(kind) ?? new Tally();
-    tallies.set(kind, tally);
-    return tally;
-  };
+  const tallyOf = (kind: ReplicaTroubleKind) => tallies.getOrInsertComputed(kind, () => new Tally());
   let unknown = 0;
   for (const [brokerId, { troubles, troubleCount, unlistedTroubles = [] }] of reports) {
     for (const { group, kind, detail } of troubles) tallyOf(kind).add(() => `${group} on broker ${brokerId}: ${detail}`);

@@ -98,7 +98,7 @@ class Locations {
     this.level = level;
     for (const broker of brokers) {
       this.#byId.set(broker.brokerId, broker);
-      if (broker.takes) this.#takers.set(broker[level], [...(this.#takers.get(broker[level]) ?? []), broker]);
+      if (broker.takes) this.#takers.getOrInsert(broker[level], []).push(broker);
     }
   }
 

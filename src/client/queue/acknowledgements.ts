@@ -102,9 +102,7 @@ export class Acknowledgements {
       else if (route === undefined || isFull || (taken.get(route)?.length ?? 0) >= MAX_PER_REQUEST) this.#waiting.push(pending);
       else {
         characters += length;
-        const ofRoute = taken.get(route);
-        if (ofRoute === undefined) taken.set(route, [pending]);
-        else ofRoute.push(pending);
+        taken.getOrInsert(route, []).push(pending);
       }
     }
     return taken;

@@ -106,8 +106,7 @@ export class Routes {
     let needsRefresh = false;
     for (const partition of partitions) {
       if (hint !== undefined && metadata.applyHint(this.#name, partition, hint)) continue;
-      const failures = this.#failures.get(partition) ?? { count: 0, backoff: undefined };
-      this.#failures.set(partition, failures);
+      const failures = this.#failures.getOrInsertComputed(partition, () => ({ count: 0, backoff: undefined }));
       this.#waits.failed(partition, error ?? 'The partition has no leader.');
       if (isFinalRefusal(error, failures.count)) this.#owner.fail(error);
       needsRefresh = true;

@@ -60,8 +60,7 @@ export class Matcher {
   }
 
   async #storedDigest(state: RegistryState, version: Version, form: Form, isInlined: boolean): Promise<string> {
-    const digests = this.#digests.get(version) ?? new Map<string, string>();
-    this.#digests.set(version, digests);
+    const digests = this.#digests.getOrInsertComputed(version, () => new Map<string, string>());
     const key = `${form} ${isInlined}`;
     const known = digests.get(key);
     if (known !== undefined) return known;

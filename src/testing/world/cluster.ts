@@ -185,11 +185,7 @@ export class SimCluster {
       config,
       environment,
       disk: diskOfProcess(disk, environment),
-      openStateStore: async (path) => {
-        const store = machine.stores.get(path) ?? new MemoryStateStore();
-        machine.stores.set(path, store);
-        return store;
-      },
+      openStateStore: async (path) => machine.stores.getOrInsertComputed(path, () => new MemoryStateStore()),
       connect: this.network.connectFrom(host, environment),
       createTransport: (options) => {
         if (!machine.apart && !this.mayTakePart(machine, options.identity)) throw new StoppedBeforeJoin();

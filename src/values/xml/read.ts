@@ -172,9 +172,7 @@ function byName(nodes: readonly XmlNode[], nameOf: (name: string) => string): Ma
   const groups = new Map<string, XmlNode[]>();
   for (const node of nodes) {
     const name = nameOf(node.name);
-    const group = groups.get(name) ?? [];
-    group.push(node);
-    groups.set(name, group);
+    groups.getOrInsert(name, []).push(node);
   }
   return groups;
 }
