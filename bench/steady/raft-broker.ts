@@ -230,7 +230,7 @@ async function main(path: string): Promise<void> {
   await initDirectory(common, { brokerId, random: environment });
   const storage = await openStorage({
     ...common,
-    settings: { ...walSettings(CONFIG), sharesFiles: true, deleteDelayMs: DELETE_DELAY_MS },
+    settings: { ...walSettings(CONFIG), deleteDelayMs: DELETE_DELAY_MS },
     failed: fatal,
   });
   const identity = { brokerId, directoryId, incarnation: storage.incarnation };

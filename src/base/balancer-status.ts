@@ -87,7 +87,7 @@ export interface BrokerCapacity {
   readonly replicas: number;
   /** The broker's `flotilla.broker.replicas.max`. Undefined until the broker has reported it. */
   readonly maxReplicas: number | undefined;
-  /** The use of the broker's disk. Undefined until the broker has reported it, which a release below feature level 17 never does. */
+  /** The use of the broker's disk. Undefined until the broker has reported it. */
   readonly disk: DiskUsage | undefined;
 }
 

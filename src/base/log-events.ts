@@ -277,11 +277,6 @@ const BROKER_EVENTS: LogEvents = {
    */
   'group.assignment-too-large': ['error'],
   /**
-   * A Kafka client tried to join a group, but the cluster's feature level is too low. When all brokers are upgraded, run `flotilla feature
-   * upgrade`.
-   */
-  'group.classic-members-refused': ['warn'],
-  /**
    * A client-side assignor returned no valid assignment in time, so the coordinator used the uniform assignor. In a group that shares
    * tasks, it asks another member instead. `why` has the cause.
    */
@@ -321,11 +316,6 @@ const BROKER_EVENTS: LogEvents = {
   'identify.failed': ['debug'],
   /** The users in `flotilla.initial.users` could not be added. The broker retries every second. */
   'initial-users.failed': ['warn'],
-  /**
-   * The users in `flotilla.initial.users` cannot be added at the current feature level. Run `flotilla feature upgrade` on a listener that
-   * needs no password.
-   */
-  'initial-users.waiting': ['warn'],
   /**
    * The broker closed a Kafka client's connection, for example after a malformed or unsupported request, a missing or expired login, or a
    * refused batch with `acks=0`. See `why`.
@@ -991,8 +981,6 @@ const STREAMS_EVENTS: LogEvents = {
   'streams.topology-changed': ['warn'],
   /** Processed records of a repartition topic could not be deleted. Check the right `delete` on it. */
   'streams.trim-failed': ['warn'],
-  /** Instances of an older release run the application. This one gets tasks when the last of them has stopped. */
-  'streams.upgrade-waiting': ['warn'],
   /**
    * A close has cut off `calls` async calls of a task, or its commit if `isCommitted` is false. The task's next owner does that work again.
    * Raise `deadlineMs` if calls need more time.
@@ -1070,8 +1058,6 @@ const SDK_EVENTS: LogEvents = {
   'partitions.lost': ['warn'],
   /** These partitions are moving to another member. Pending records can be finished and acknowledged for `graceMs`. */
   'partitions.revoking': ['info'],
-  /** A queue's broker is of an earlier release, and lacks the worker's safe defaults. Upgrade it. */
-  'queue.broker-outdated': ['warn'],
   /** A queue's handler threw after it had ended its record with `ack`, `release`, `postpone` or `reject`. That outcome stands. */
   'queue.error-ignored': ['warn'],
   /** A group without a queue was paused. Check that the name is the group's, and not the topic's. */

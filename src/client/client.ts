@@ -316,7 +316,7 @@ export class Client implements AsyncDisposable {
    * ```
    * Processing survives broker failures. After `signal` or {@link close}, it commits the finished work, leaves the group and resolves.
    * @throws {@link RecordFailedError}; FlotillaError INVALID_REQUEST, INVALID_GROUP_ID, UNKNOWN_TOPIC_OR_PARTITION (an output topic),
-   *   MESSAGE_TOO_LARGE or INVALID_RECORD (a broker rejects an output), UNSUPPORTED_VERSION (the cluster has no transactions),
+   *   MESSAGE_TOO_LARGE or INVALID_RECORD (a broker rejects an output),
    *   INVALID_TRANSACTION_TIMEOUT, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, CLOSED (the client is already closed), and any error that
    *   iterating a subscription throws
    */

@@ -49,8 +49,7 @@ export class StreamsApplication<Tables> {
    * the global tables are loaded and the instance has joined the others. Its tasks may still be restoring. Your functions run in the
    * asynchronous context of this call, and each record starts with a clean copy of it.
    * @throws FlotillaError STREAMS_INVALID_TOPOLOGY (an option is wrong, a topic is missing, or state would be lost), STORAGE_ERROR,
-   *   NATIVE_LIBRARY (LevelDB does not load), UNSUPPORTED_VERSION (the cluster is below feature level 10),
-   *   REQUEST_TIMED_OUT, ABORTED, and the errors for missing rights
+   *   NATIVE_LIBRARY (LevelDB does not load), REQUEST_TIMED_OUT, ABORTED, and the errors for missing rights
    */
   start(client: Client, options?: StartOptions): Promise<StreamsInstance<Tables>> {
     return this.startOn(nodeStreamsPlatform, client, options);

@@ -119,7 +119,7 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
     requests: dispatcher.requests,
     clientMetrics: new ClientMetrics({ metadata, environment, compression, crc32: checksum, config: () => dynamic.now.clientMetrics }),
     autoCreated: new Map(),
-    partialRetention: (partition) => partialRetentionOf(metadata, assemblyContext.host, partition),
+    partialRetention: (partition) => partialRetentionOf(assemblyContext.host, partition),
     compression,
     crc32: checksum,
     crc32c,

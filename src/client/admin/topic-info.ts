@@ -59,7 +59,7 @@ export interface PartitionInfo extends TopicPartitionInfo {
   readonly isMirror?: true;
   /** The ids of the brokers whose log is in sync with the leader's. */
   readonly inSync: readonly number[];
-  /** Undefined if the leader could not be reached, or runs a release that does not measure load. */
+  /** Undefined if the leader could not be reached. */
   readonly load: PartitionLoad | undefined;
   /** Set if the leader could not be reached. The offsets and sizes are then not known. */
   readonly error: FlotillaError | undefined;

@@ -89,8 +89,6 @@ export interface TopicState {
 }
 
 export class MetadataCache {
-  /** Whether a broker has reported that the cluster's feature level supports job ids. */
-  hasJobIds = false;
   readonly #environment: Environment;
   readonly #channels: Channels;
   readonly #bootstrap: readonly string[];
@@ -438,7 +436,6 @@ export class MetadataCache {
       if (address === '') this.#brokers.delete(brokerId);
       else this.#brokers.set(brokerId, address);
     }
-    this.hasJobIds ||= response.hasJobIds;
     const { metadataIndex } = response;
     const answered = new Set<string>();
     for (const topic of response.topics) {

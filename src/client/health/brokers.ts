@@ -5,7 +5,6 @@ import { byMachine, domainsOf, sharedDomainCount } from '../../base/failure-doma
 import { many } from '../../base/format-value.ts';
 import { UnreachableBrokerError } from '../cluster/reachability.ts';
 import { finding, type HealthFinding, isOrAre, Tally } from './findings.ts';
-import type { BrokerReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
 /** A disk counts as filling up when its free space is less than this multiple of the watermark, below which the broker rejects records. */
@@ -219,7 +218,7 @@ function overloadFindings({ reports }: HealthView): HealthFinding[] {
 /** Reports brokers with a wrong clock, which is one that most of the other clocks, including this client's, disagree with. */
 function clockFindings({ reports }: HealthView): HealthFinding[] {
   const wrong = new Tally();
-  const reported = [...reports].flatMap(([brokerId, { clockAheadMs }]) => (clockAheadMs === undefined ? [] : [{ brokerId, clockAheadMs }]));
+  const reported = Array.from(reports, ([brokerId, { clockAheadMs }]) => ({ brokerId, clockAheadMs }));
   const clocks = [0, ...reported.map(({ clockAheadMs }) => clockAheadMs)];
   for (const { brokerId, clockAheadMs } of reported) {
     const agree = clocks.filter((other) => Math.abs(other - clockAheadMs) <= CLOCKS_AGREE_MS).length - 1;
@@ -271,7 +270,7 @@ function versionFindings(view: HealthView): HealthFinding[] {
   const findings: HealthFinding[] = [];
   const releases = new Set(reports.map(([, { release }]) => release));
   if (releases.size > 1) {
-    const named = reports.map(([brokerId, { release = 'an older release' }]) => `broker ${brokerId}: ${release}`);
+    const named = reports.map(([brokerId, { release }]) => `broker ${brokerId}: ${release}`);
     const message = `The brokers run ${releases.size} different releases.`;
     findings.push({
       kind: 'releases-differ',
@@ -283,19 +282,13 @@ function versionFindings(view: HealthView): HealthFinding[] {
     });
   }
   const { featureLevel } = view;
-  const least = leastMaximum(reports.map(([, report]) => report));
-  if (featureLevel !== undefined && least !== undefined && least > featureLevel && reports.length === view.report.brokers.length) {
+  const least = Math.min(...reports.map(([, { features }]) => features.max));
+  if (featureLevel !== undefined && least > featureLevel && reports.length === view.report.brokers.length) {
     const message = `The cluster is at feature level ${featureLevel}, but all brokers support level ${least}.`;
     const remedy = 'Run `flotilla feature upgrade` to finalize it. After that you cannot go back to the older release.';
     findings.push({ kind: 'feature-level', severity: 'notice', message, remedy, count: 1, named: [] });
   }
   return findings;
-}
-
-/** Returns the highest level that all brokers support, or undefined if any broker does not report its range. */
-function leastMaximum(reports: readonly BrokerReport[]): number | undefined {
-  const reported = reports.map(({ features }) => features?.max);
-  return reported.includes(undefined) ? undefined : Math.min(...reported.flatMap((max) => max ?? []));
 }
 
 function scrubFindings({ reports }: HealthView): HealthFinding[] {

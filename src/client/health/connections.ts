@@ -14,7 +14,7 @@ const MIN_SUGGESTED_LIMIT = 100;
 
 export function connectionFindings({ reports }: HealthView): HealthFinding[] {
   const crowded = [...reports]
-    .flatMap(([brokerId, { connectionLimits = [] }]) => connectionLimits.map((usage) => ({ ...usage, brokerId })))
+    .flatMap(([brokerId, { connectionLimits }]) => connectionLimits.map((usage) => ({ ...usage, brokerId })))
     .filter(isNearlyFull);
   // A per-address limit does not make the listener full, because all other addresses can still connect.
   const isFull = ({ open, max, limit }: BrokerUsage) => open >= max && limit !== PER_ADDRESS_LIMIT;

@@ -1,4 +1,4 @@
-/** Collects the health reports of all brokers, with a fallback for releases that lack the Health call. */
+/** Collects the health reports of all brokers. */
 
 import { create } from '@bufbuild/protobuf';
 import type { BalancerMode, BalancerReport, BalancerState, BlockCause } from '../../base/balancer-status.ts';
@@ -23,7 +23,6 @@ import { type BrokerCallOptions, callBroker, fetchMetadata, PAGE_TIMEOUT_MS, wit
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { UnreachableBrokerError } from '../cluster/reachability.ts';
 import { throwIfAborted } from '../wait.ts';
-import { fetchLegacyReport } from './older-reports.ts';
 import { loadOf } from './partition-load.ts';
 import type { BrokerReport, ClusterReport, ReplicaReport, ReplicaTroubleKind, TopicLoad } from './reports.ts';
 
@@ -64,7 +63,7 @@ export async function fetchClusterReport(
     // Decide whether to ask the transaction coordinators. Their topic may be hidden from this caller, so also ask them if a partition
     // leader reports an open transaction.
     const hasTransactions =
-      known.topics.some(({ name }) => name === TRANSACTIONS_TOPIC) || answered.some(({ report }) => report.heldPartitions?.length);
+      known.topics.some(({ name }) => name === TRANSACTIONS_TOPIC) || answered.some(({ report }) => report.heldPartitions.length);
     const addresses = answered.map(({ address }) => address);
     const transactions = hasTransactions ? await openTransactionsAt(cluster, addresses, signal) : undefined;
     return { clusterId: found.clusterId, brokers, ...known, transactions };
@@ -117,17 +116,12 @@ async function fetchReport(
   options: BrokerCallOptions,
 ): Promise<BrokerReport> {
   const requestedMs = environment.wallMs();
-  try {
-    const response = await channel.unary(Admin.method.health, create(HealthRequestSchema, { includeReplicas: replicas }), options);
-    if (response.error !== undefined) throw fromWire(response.error);
-    if (response.brokerId !== brokerId) {
-      throw new UnreachableBrokerError(`Broker ${brokerId} advertises ${address}, but broker ${response.brokerId} answers there.`);
-    }
-    return reportFromWire(response, (requestedMs + environment.wallMs()) / 2);
-  } catch (error) {
-    if (!(error instanceof FlotillaError) || error.code !== 'UNSUPPORTED_VERSION') throw error;
-    return fetchLegacyReport(channel, brokerId, replicas, options);
+  const response = await channel.unary(Admin.method.health, create(HealthRequestSchema, { includeReplicas: replicas }), options);
+  if (response.error !== undefined) throw fromWire(response.error);
+  if (response.brokerId !== brokerId) {
+    throw new UnreachableBrokerError(`Broker ${brokerId} advertises ${address}, but broker ${response.brokerId} answers there.`);
   }
+  return reportFromWire(response, (requestedMs + environment.wallMs()) / 2);
 }
 
 /** Converts a Health response to a report. `clockMs` is this client's wall time halfway through the call. */
@@ -149,7 +143,7 @@ function reportFromWire(response: HealthResponse, clockMs: number): BrokerReport
     controllers,
     quorumRecoveredOn: response.quorumRecoveredOn || undefined,
     metadataIndex: Number(response.metadataIndex),
-    clockAheadMs: response.clockMs === 0n ? undefined : Number(response.clockMs) - clockMs,
+    clockAheadMs: Number(response.clockMs) - clockMs,
     brokers: response.brokers,
     notReady: response.notReady,
     replicas: new Map(response.topics.map((topic) => [hex(topic.topicId), replicasOf(topic)])),
@@ -176,7 +170,7 @@ function reportFromWire(response: HealthResponse, clockMs: number): BrokerReport
     certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, neededBy, problem }) => ({
       subject,
       isAuthority,
-      neededBy: neededBy || undefined,
+      neededBy,
       problem: problem || undefined,
       leftMs: Number(notAfterMs - response.clockMs),
     })),

@@ -51,7 +51,7 @@ const texts: Readonly<
 };
 
 export function flawFindings({ reports }: HealthView): HealthFinding[] {
-  const flaws = [...reports.values()].flatMap((report) => report.flaws ?? []);
+  const flaws = [...reports.values()].flatMap((report) => report.flaws);
   return Object.entries(texts).flatMap(([kind, { severity, describe, remedy }]) => {
     const tally = new Tally();
     for (const detail of new Set(flaws.flatMap((flaw) => (flaw.kind === kind ? [flaw.detail] : [])))) tally.add(() => printable(detail));

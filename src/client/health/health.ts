@@ -31,7 +31,7 @@ export interface ClusterHealth {
   readonly clusterId: string;
   /** Undefined if no leader of the metadata quorum is known. */
   readonly controllerId: number | undefined;
-  /** The finalized feature level. Undefined if no broker reports it. */
+  /** The finalized feature level. Undefined if no broker has responded. */
   readonly featureLevel: number | undefined;
   /** The cluster's problems, the most severe first. */
   readonly findings: readonly HealthFinding[];
@@ -118,7 +118,7 @@ function remedyFor(status: Exclude<PartitionStatus, 'healthy'>, view: HealthView
 
 /**
  * Reports topics that reject records because they have fewer replicas than min.insync.replicas, which no returning broker would fix. This
- * affects recovered partitions, and those that an older release leads.
+ * affects recovered partitions.
  */
 function unwritableFindings({ unwritable, dataBrokers }: HealthView): HealthFinding[] {
   const [first] = unwritable;
@@ -139,16 +139,13 @@ function unwritableFindings({ unwritable, dataBrokers }: HealthView): HealthFind
 function troubleFindings({ reports }: HealthView): HealthFinding[] {
   const tallies = new Map<ReplicaTroubleKind, Tally>();
   const tallyOf = (kind: ReplicaTroubleKind) => tallies.getOrInsertComputed(kind, () => new Tally());
-  let unknown = 0;
-  for (const [brokerId, { troubles, troubleCount, unlistedTroubles = [] }] of reports) {
+  for (const [brokerId, { troubles, unlistedTroubles }] of reports) {
     for (const { group, kind, detail } of troubles) tallyOf(kind).add(() => `${group} on broker ${brokerId}: ${detail}`);
     for (const { kind, count } of unlistedTroubles) tallyOf(kind).count += count;
-    if (unlistedTroubles.length === 0) unknown += troubleCount - troubles.length;
   }
-  const others = unknown > 0 ? ` Brokers of an older release count ${many(unknown, 'more problem')}, without saying of which kind.` : '';
   return [...tallies].map(([kind, { count, named }]) => {
     const { describe, remedy } = troubleTexts[kind];
-    const message = `${many(count, 'replica')} ${describe(count)}${others}`;
+    const message = `${many(count, 'replica')} ${describe(count)}`;
     return { kind: `replica-${kind}`, severity: 'degraded', message, remedy, count, named };
   });
 }

@@ -5,7 +5,7 @@ import { type HealthFinding, isOrAre, MAX_NAMED } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 export function linkFindings({ reports }: Pick<HealthView, 'reports'>): HealthFinding[] {
-  const reported = [...reports.values()].flatMap(({ linkProblems = [] }) => linkProblems);
+  const reported = [...reports.values()].flatMap(({ linkProblems }) => linkProblems);
   return LINK_FINDING_KINDS.flatMap((kind) => {
     const all = reported.filter((problem) => problem.kind === kind);
     // For a problem of mirror partitions, add up all brokers' counts, because only a partition's leader reports it. For a problem of a

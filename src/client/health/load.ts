@@ -18,7 +18,7 @@ export function loadFindings({ report, reports }: HealthView): HealthFinding[] {
   const hot = new Tally();
   let keyed = 0;
   for (const topic of report.topics) {
-    const loads = [...reports.values()].flatMap(({ loads: all }) => all?.get(topic.topicId) ?? []);
+    const loads = [...reports.values()].flatMap(({ loads: all }) => all.get(topic.topicId) ?? []);
     for (const { partition, share, key } of hotPartitions(topic, loads)) {
       if (key !== undefined) keyed++;
       const reason = key === undefined ? '' : `; the key ${keyText(key)} has ${percent(key.share)} of its records`;

@@ -6,7 +6,7 @@ import type { HealthView } from './view.ts';
 
 export function replicaCountFindings({ report, reports, dataBrokers, unwritable }: HealthView): HealthFinding[] {
   const targets = new Map(report.moves.map(({ topic, partition, target }) => [`${topic}/${partition}`, target.length]));
-  const minInsyncOf = new Map([...reports.values()].flatMap(({ minInsyncReplicas = [] }) => [...minInsyncReplicas]));
+  const minInsyncOf = new Map([...reports.values()].flatMap(({ minInsyncReplicas }) => [...minInsyncReplicas]));
   const pairs = new Tally();
   const short = new Tally();
   for (const { topicId, name, partitions } of report.topics) {

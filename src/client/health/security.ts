@@ -19,7 +19,7 @@ export function securityFindings(view: HealthView): HealthFinding[] {
 /** Reports listeners that other machines can reach without both TLS and a login. It is a notice, because the network may be trusted. */
 function exposedFindings({ reports }: HealthView): HealthFinding[] {
   const tally = new Tally();
-  for (const [brokerId, { exposedListeners = [] }] of reports) {
+  for (const [brokerId, { exposedListeners }] of reports) {
     for (const listener of exposedListeners) tally.add(() => `${listener} of broker ${brokerId}`);
   }
   const message = `${many(tally.count, 'listener')} ${isOrAre(tally.count)} open to other machines without both TLS and a login.`;
@@ -36,7 +36,7 @@ function certificateFindings({ reports }: HealthView): HealthFinding[] {
   const expired = new Tally();
   const expiring = new Tally();
   const stale = new Tally();
-  for (const [brokerId, { certificates = [] }] of reports) {
+  for (const [brokerId, { certificates }] of reports) {
     // List each certificate once, even if several listeners use it.
     const relevant = certificates.filter(isRelevant);
     const byCertificate = (list: readonly CertificateReport[]) => list.map((each) => [`${each.subject} ${each.leftMs}`, each] as const);
@@ -66,7 +66,7 @@ function certificateFindings({ reports }: HealthView): HealthFinding[] {
   ];
 }
 
-/** Whether connections fail once this certificate has expired. Older releases do not report that for authorities. */
+/** Whether connections fail once this certificate has expired. */
 function isRequired({ isAuthority, neededBy }: CertificateReport): boolean {
   return !isAuthority || neededBy === 'listener';
 }

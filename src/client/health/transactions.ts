@@ -66,7 +66,7 @@ function longTransactions({ report, reports }: HealthView): LongTransaction[] {
     const { producerId, ageMs = 0 } = described;
     if (ageMs >= LONG_TRANSACTION_MS) byProducer.set(producerId, { producerId, ageMs, described, holds: [] });
   }
-  for (const held of [...reports.values()].flatMap(({ heldPartitions = [] }) => heldPartitions)) {
+  for (const held of [...reports.values()].flatMap(({ heldPartitions }) => heldPartitions)) {
     const { producerId, ageMs } = held;
     const known = byProducer.get(producerId);
     if (known !== undefined) known.holds.push(held);

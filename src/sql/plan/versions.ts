@@ -1,8 +1,9 @@
 /** Records in a plan by which revision of the evaluation rules it runs, so that an upgrade does not change what it computes. */
-import { objectsIn } from '../catalog/first-format.ts';
+
 import { layoutOf } from '../catalog/source.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { mayLackBytes } from '../formats/absent-bytes.ts';
+import { objectsIn } from './objects-in.ts';
 import { PLAN_VERSION, type Plan, type Step, sourcesOf } from './steps.ts';
 
 /** Matches the overloads whose results depend on `Plan.rules`, written as the function's name followed by the signature. */

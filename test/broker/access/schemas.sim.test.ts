@@ -9,7 +9,6 @@ import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_p
 import { Schemas } from '../../../src/gen/flotilla/v1/schema_pb.ts';
 import { ReadSchemasRequestSchema, SchemaPeers } from '../../../src/gen/flotilla/v1/schema_peers_pb.ts';
 import { Clients } from '../../../src/http/api/clients.ts';
-import { SCHEMAS_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { crc32c } from '../../../src/platform/crc32c.ts';
 import type { RpcChannel } from '../../../src/rpc/types.ts';
 import { topicOfSubject } from '../../../src/schema/framing.ts';
@@ -134,12 +133,5 @@ describe('the client that a broker runs for a caller over HTTP', () => {
     using long = await guarded.settle(clients.lease(alice));
     await guarded.cluster.time.run(61_000);
     expect(await guarded.settle(long.client.admin.whoAmI())).toEqual({ principal: 'User:alice' });
-  });
-
-  test('is refused while an older broker could mistake its calls for a broker’s own', async () => {
-    const { broker } = guarded.served;
-    const metadata = Object.create(broker.metadata, { image: { value: { ...broker.metadata.image, featureLevel: SCHEMAS_LEVEL - 1 } } });
-    const clients = new Clients({ ...guarded.served, broker: { ...broker, metadata } });
-    await expect(guarded.settle(clients.lease(alice))).rejects.toMatchObject({ code: 'UNSUPPORTED_VERSION' });
   });
 });

@@ -147,23 +147,19 @@ describe('feature', () => {
     expect((await flotilla(['feature', 'list', '--json'], { cluster })).json).toMatchObject({ finalized: 2, available: 3 });
   });
 
-  it('shows levels as unknown and refuses to upgrade if a broker does not answer or report them', async () => {
+  it('shows levels as unknown and refuses to upgrade if a broker does not answer', async () => {
     const [one, two, three] = cluster.reports.map(tells({ featureLevel: 2 })) as [
       BrokerReportResult,
       BrokerReportResult,
       BrokerReportResult,
     ];
-    cluster.reports = [
-      one,
-      tells({ release: undefined, features: undefined })(two),
-      { ...three, report: new FlotillaError('NETWORK_EXCEPTION', 'gone') },
-    ];
+    cluster.reports = [one, two, { ...three, report: new FlotillaError('NETWORK_EXCEPTION', 'gone') }];
     const { out, err } = await flotilla(['feature', 'list'], { cluster });
-    expect(out).toMatch(/\n2\s+an older one\s+not known\n3\s+-\s+not known: gone\n/);
+    expect(out).toMatch(/\n3\s+-\s+not known: gone\n/);
     expect(err).toContain('unknown until every broker answers');
     expect(await flotilla(['feature', 'upgrade'], { cluster })).toMatchObject({
       code: 1,
-      err: expect.stringContaining('broker 2, broker 3'),
+      err: expect.stringContaining('levels of broker 3 are unknown'),
     });
   });
 

@@ -60,6 +60,16 @@ export function cluster({ silent = {}, report, replica, topics = [orders], moves
       replicas,
       troubles: [],
       troubleCount: 0,
+      clockAheadMs: 0,
+      minInsyncReplicas: new Map(),
+      loads: new Map(),
+      unlistedTroubles: [],
+      flaws: [],
+      exposedListeners: [],
+      connectionLimits: [],
+      certificates: [],
+      heldPartitions: [],
+      linkProblems: [],
       ...report?.(brokerId),
     };
   };

@@ -281,8 +281,6 @@ describe('brokers', () => {
   it('finalizing is not advised while a broker has an older release', () => {
     const report = (id: number): Partial<BrokerReport> => ({ features: { min: 1, max: id === 1 ? 3 : 4 } });
     expect(kinds({ report })).toEqual([]);
-    const older: Change['report'] = (id) => (id === 1 ? { features: undefined, release: undefined } : { features: { min: 1, max: 4 } });
-    expect(kinds({ report: older })).toEqual(['releases-differ']);
   });
 
   it('replicas are uneven if a broker holds far more or fewer than the mean', () => {
@@ -369,7 +367,6 @@ describe('a partition is hot', () => {
     ['if the others have about as much traffic', loaded([4e6, 5e6, 5e6, 5e6, 12e6, 4e6])],
     ['when nothing is produced', loaded([0, 0, 0, 0, 0, 0])],
     ['when it is the only one', { ...loaded([9e9]), topics: [{ ...topic, partitions: topic.partitions.slice(0, 1) }] }],
-    ['if the brokers run a release that does not measure load', { topics: [topic], report: () => ({ loads: undefined }) }],
   ])('not %s', (_when, change) => {
     expect(kinds(change)).toEqual([]);
   });

@@ -28,8 +28,3 @@ it('every troubled replica is counted, and a rare problem is named behind thousa
     { kind: 'replica-failed', count: 1, named: ['t/0 on broker 1: why'] },
   ]);
 });
-
-it('the problems that an older broker only counts are mentioned', () => {
-  const [finding] = findingsOf({ troubles: [{ group: 't/0', kind: 'opening', detail: 'why' }], troubleCount: 41 });
-  expect(finding?.message).toContain('count 40 more problems');
-});

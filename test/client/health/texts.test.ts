@@ -236,14 +236,10 @@ describe('a broker that an operator took out of service', () => {
     },
   );
 
-  it('gets its state from the newest metadata, not from a lagging broker or an older release', () => {
+  it('gets its state from the newest metadata, not from a lagging broker ', () => {
     const states = (report: Change['report']) => assess(report === undefined ? {} : { report }).brokers.map(({ state }) => state);
-    const older = { metadataIndex: 300, brokers: [] };
     expect(states((id) => ({ metadataIndex: id, ...registered(id === 3 ? 'active' : 'draining') }))).toEqual(['ready', 'ready', 'ready']);
-    expect(states((id) => (id === 3 ? older : { metadataIndex: 4 - id, ...registered(id === 1 ? 'draining' : 'active') }))).toEqual(
-      Array(3).fill('draining'),
-    );
-    expect(states(() => older)).toEqual(['ready', 'ready', 'ready']);
+    expect(states((id) => ({ metadataIndex: 4 - id, ...registered(id === 1 ? 'draining' : 'active') }))).toEqual(Array(3).fill('draining'));
   });
 
   it('is not expected to lead its preferred partitions', () => {
@@ -314,7 +310,6 @@ describe('thresholds', () => {
     expect(has('feature-level', reading(3))).toBe(false);
     expect(found('feature-level', reading(4)).message).toBe('The cluster is at feature level 3, but all brokers support level 4.');
     expect(has('feature-level', { ...reading(4), silent: { 3: 'dead' } })).toBe(false);
-    expect(assess({ report: () => ({ featureLevel: undefined }) }).featureLevel).toBeUndefined();
   });
 });
 
@@ -325,15 +320,6 @@ it('a recovered metadata quorum is reported with the surviving broker and what t
     'The metadata quorum lost its majority and was recovered from broker 3. Metadata that only the other controllers had is lost.',
   );
   expect(finding.remedy).toMatch(/topics and settings.*`flotilla controller add ID ID`\.$/);
-});
-
-it('the controller is taken from the controllerId that brokers of older releases report', () => {
-  const report: Change['report'] = (id) => ({ controllers: [], controllerId: id === 1 ? 0 : 2 });
-  expect(assess({ report })).toMatchObject({
-    controllerId: 2,
-    brokers: [{ controller: false }, { controller: true }, { controller: false }],
-  });
-  expect(assess({ report: () => ({ controllers: [], controllerId: 0 }) }).controllerId).toBeUndefined();
 });
 
 describe('a hot partition', () => {
@@ -458,9 +444,9 @@ describe('brokers in the table', () => {
     expect(has('leaders-not-preferred', { replica, moves })).toBe(false);
   });
 
-  it('are labelled as running an older release if they report none', () => {
-    const { named, remedy } = found('releases-differ', { report: (id) => (id === 2 ? { release: undefined } : {}) });
-    expect([named[1], remedy]).toEqual(['broker 2: an older release', 'Upgrade the brokers that run an older release.']);
+  it('are named with their releases', () => {
+    const { named, remedy } = found('releases-differ', { report: (id) => (id === 2 ? { release: '0.9.0' } : {}) });
+    expect([named[1], remedy]).toEqual(['broker 2: 0.9.0', 'Upgrade the brokers that run an older release.']);
   });
 });
 

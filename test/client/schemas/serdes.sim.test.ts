@@ -349,13 +349,6 @@ describe('sending', () => {
     await expect(aborted).rejects.toBeInstanceOf(IncompatibleSchemaError);
     expect(await cluster.records(name)).toHaveLength(1);
   });
-
-  test('the error says that an older broker has no schema registry', async () => {
-    await using old = await withOutage('UNSUPPORTED_VERSION');
-    const refusal = { code: 'UNSUPPORTED_VERSION', message: expect.stringContaining('without a schema registry') };
-    await expect(old.client.admin.schemas.subjects()).rejects.toMatchObject(refusal);
-    await expect(old.client.producer().send(typed(await newTopic(), avro(v1)), { value: { id: 'a' } })).rejects.toMatchObject(refusal);
-  });
 });
 
 describe('reading', () => {

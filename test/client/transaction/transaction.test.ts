@@ -296,14 +296,6 @@ describe('the transactional id', () => {
     });
   });
 
-  it('is rejected without a retry by a cluster without transactions', async () => {
-    brokers.answer(Transactions.method.findTransactionCoordinator, () =>
-      Promise.reject(new FlotillaError('UNSUPPORTED_VERSION', 'no such method')),
-    );
-    expect(await run((tx) => void one(tx))).toEqual(failure('UNSUPPORTED_VERSION', 'flotilla feature upgrade'));
-    expect(brokers.calls('FindTransactionCoordinator')).toHaveLength(1);
-  });
-
   it('needs idempotence, and a timeout in whole milliseconds', async () => {
     expect(() => client.producer({ transactionalId: 'job', acks: 'leader' })).toThrow(failure('INVALID_REQUIRED_ACKS'));
     expect(() => client.producer({ transactionalId: '' })).toThrow(failure('INVALID_REQUEST', 'transactionalId'));

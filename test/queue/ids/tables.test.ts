@@ -62,14 +62,14 @@ test('a time that was far ahead does not take an id until then', () => {
   expect([0, 990_000, 1_060_999, 1_061_000].map((atMs) => isInWindow(row, atMs, 60_000))).toEqual([false, true, true, false]);
 });
 
-test('ids are refused below their feature level, and when a list is full', () => {
+test('ids are refused in a batch that no producer has sent, and when a list is full', () => {
   const ids = new JobIds();
   const state = { queues: Object.assign(new PartitionQueues(), { ids }) };
   const idSettings = { jobIdWindowMs: 1, maxJobIds: 1, compacts: false };
   const mockReplica = {} as Replica;
   const arrivals = new IdArrivals({ topic: 'jobs', partition: 0, replica: mockReplica, state, idSettings });
   const admit = () => arrivals.admit({ jobIds: 1 }, 1, { believedMs: () => 0 });
-  expect(() => arrivals.admit({ jobIds: 1 }, 1, undefined)).toThrow('flotilla feature upgrade');
+  expect(() => arrivals.admit({ jobIds: 1 }, 1, undefined)).toThrow('Only the records of producers');
   ids.arrivals = Array(MAX_ARRIVALS).fill({ offset: 7, atMs: 0 });
   expect(admit).toThrow('wait for a transaction at offset 7');
   for (let block = 0; block < MAX_SKIPPED_BLOCKS; block++) ids.skipped.add(block * BLOCK_OFFSETS);

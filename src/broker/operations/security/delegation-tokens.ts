@@ -5,7 +5,6 @@
 import { toBase64 } from '../../../base/base64.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { passwordsOf } from '../../../controller/security.ts';
-import { TEAMS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
 import type { SecurityRecord } from '../../../metadata/security-records.ts';
 import { type DelegationToken, tokenHmac } from '../../../security/delegation-token.ts';
@@ -61,8 +60,7 @@ export class DelegationTokens {
     const times = { issuedMs, expiresMs: Math.min(maxExpiresMs, issuedMs + settings.expiryMs), maxExpiresMs };
     const token = { tokenId: this.#newId(), owner, requester, renewers, ...times };
     const changes: SecurityRecord[] = [{ type: 'addToken', token }];
-    if (owner === requester && typeof claim === 'object' && broker.metadata.image.featureLevel >= TEAMS_LEVEL)
-      changes.push({ type: 'setTokenClaim', tokenId: token.tokenId, claim });
+    if (owner === requester && typeof claim === 'object') changes.push({ type: 'setTokenClaim', tokenId: token.tokenId, claim });
     await changeSecurity(this.#context, call, { what: 'creating a delegation token' }, () => ({
       changes,
       requiredUsers,

@@ -38,7 +38,7 @@ export type MetadataRequest = Message<"flotilla.v1.MetadataRequest"> & {
   topics: string[];
 
   /**
-   * If `topics` is empty, lists only the topics that a subscription with this pattern matches. Brokers of earlier releases list all.
+   * If `topics` is empty, lists only the topics that a subscription with this pattern matches. Brokers of the previous release list all.
    *
    * @generated from field: string pattern = 2;
    */
@@ -93,7 +93,7 @@ export type MetadataResponse = Message<"flotilla.v1.MetadataResponse"> & {
   metadataIndex: bigint;
 
   /**
-   * Whether the feature level has job ids. Otherwise a broker may ignore them.
+   * Always true. The SDK of the previous release sends no job ids without it.
    *
    * @generated from field: bool has_job_ids = 7;
    */
@@ -870,7 +870,7 @@ export type PartitionDescription = Message<"flotilla.v1.PartitionDescription"> &
   recoveries: PartitionRecovery[];
 
   /**
-   * read_committed readers stop here. Unset if the leader could not be reached or its release has no transactions.
+   * read_committed readers stop here. Unset if the leader could not be reached.
    *
    * @generated from field: optional int64 last_stable_offset = 13;
    */
@@ -1219,7 +1219,7 @@ export type PartitionReassignment = Message<"flotilla.v1.PartitionReassignment">
   topicId: Uint8Array;
 
   /**
-   * Lets the balancer move the partition again. Otherwise it is pinned to these brokers, from feature level 17.
+   * Lets the balancer move the partition again. Otherwise it is pinned to these brokers.
    *
    * @generated from field: bool unpinned = 6;
    */
@@ -1597,7 +1597,7 @@ export type RecoverPartitionRequest = Message<"flotilla.v1.RecoverPartitionReque
 
   /**
    * Restarts the partition with an empty log, because no replica is usable. The survivor's fields are ignored, and `force` only lets the
-   * restart proceed while the bucket cannot be read. Needs feature level 17.
+   * restart proceed while the bucket cannot be read.
    *
    * @generated from field: bool empty = 10;
    */
@@ -2033,7 +2033,7 @@ export const OperateResponseSchema: GenMessage<OperateResponse> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_admin, 47);
 
 /**
- * Records the highest id that the schema registry has given out in a context. Only brokers send it. Needs feature level 9.
+ * Records the highest id that the schema registry has given out in a context. Only brokers send it.
  *
  * @generated from message flotilla.v1.KeepSchemaId
  */
@@ -2653,7 +2653,7 @@ export const AlterBrokerConfigsSchema: GenMessage<AlterBrokerConfigs> = /*@__PUR
   messageDesc(file_flotilla_v1_admin, 63);
 
 /**
- * Replaces the settings of a group. Needs feature level 9.
+ * Replaces the settings of a group.
  *
  * @generated from message flotilla.v1.SetGroupConfigs
  */
@@ -2691,7 +2691,7 @@ export const SetGroupConfigsSchema: GenMessage<SetGroupConfigs> = /*@__PURE__*/
   messageDesc(file_flotilla_v1_admin, 64);
 
 /**
- * Replaces the settings of a subscription to the metrics of Kafka's clients. Without any, it is deleted. Needs feature level 16.
+ * Replaces the settings of a subscription to the metrics of Kafka's clients. Without any, it is deleted.
  *
  * @generated from message flotilla.v1.SetMetricsSubscription
  */
@@ -2818,7 +2818,7 @@ export type DescribeConfigsResponse = Message<"flotilla.v1.DescribeConfigsRespon
   error?: Error | undefined;
 
   /**
-   * For a topic, the largest batch that this broker can store, whatever max.message.bytes says. 0 from older releases.
+   * For a topic, the largest batch that this broker can store, whatever max.message.bytes says.
    *
    * @generated from field: uint32 largest_batch_bytes = 4;
    */
@@ -3169,7 +3169,7 @@ export const Admin: GenService<{
     output: typeof ChangeResponseSchema;
   },
   /**
-   * Replaces the settings of a group. Needs feature level 9.
+   * Replaces the settings of a group.
    *
    * @generated from rpc flotilla.v1.Admin.SetGroupConfigs
    */
