@@ -244,7 +244,8 @@ describe('values', () => {
     const lossy = {
       'decimal.handling.mode': 'double',
       'time.precision.mode': 'connect',
-      'value.converter.replace.null.with.default': 'true',
+      'bigint.unsigned.handling.mode': 'long',
+      'event.converting.failure.handling.mode': 'warn',
     };
     await configure('lossy', mysqlSource('lossy', name, lossy));
     await configure('lossy-pg', {
@@ -259,10 +260,7 @@ describe('values', () => {
       'transforms.row.add.fields': 'op,table,source.ts_ms,pos',
     });
     const report = await verify('lossy', `${name}.t`, 'lossy-pg');
-    expect([linesOf(report), report.other_columns]).toEqual([
-      ['different 2: big,exact,d,local,unset'],
-      ['__op', '__source_ts_ms', '__pos'],
-    ]);
+    expect([linesOf(report), report.other_columns]).toEqual([['different 2: big,exact,d,local'], ['__op', '__source_ts_ms', '__pos']]);
   });
 });
 
