@@ -125,7 +125,10 @@ describe('planted differences', () => {
     // Another sink appends the row 4 a second time.
     await query('CREATE TABLE again LIKE orders; INSERT INTO again SELECT * FROM orders WHERE id = 4');
     const unwrap = { transforms: 'row', 'transforms.row.type': 'io.debezium.transforms.ExtractNewRecordState' };
-    await configure('twice', icebergSink(`shop.${name}.again`, 'lake.orders', unwrap));
+    await configure(
+      'twice',
+      icebergSink(`shop.${name}.again`, 'lake.orders', { ...unwrap, 'iceberg.tables.upsert-mode-enabled': 'false' }),
+    );
     await expect.poll(async () => (await run('offsets', 'twice', '--json')).out, { timeout: 60_000 }).toMatch(/"kafka_offset": ?[1-9]/);
     await query(`SET sql_log_bin = 0; INSERT INTO orders VALUES (0, 0, ''); DELETE FROM orders WHERE id = 2;
       UPDATE orders SET total = total + 0.01 WHERE id = 3; SET sql_log_bin = 1`);
