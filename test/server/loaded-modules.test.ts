@@ -68,7 +68,7 @@ test('installing a broker installs only the listed dependencies', () => {
   expect(Object.keys(dependencies)).toEqual([
     '@aws-sdk/credential-provider-node',
     ...words('@bufbuild/protobuf @exodus/bytes @grpc/grpc-js @marcbachmann/cel-js @node-rs/crc32 @peculiar/x509 @rgrove/parse-xml'),
-    ...words('@valibot/to-json-schema aws4 cli-progress cli-table3 commander croner diff hdr-histogram-js jose level lz4-napi'),
-    ...words('picocolors pino prom-client re2js reflect-metadata snappy string-width valibot ws yaml'),
+    ...words('@valibot/to-json-schema aws4 cli-progress commander croner diff hdr-histogram-js jose level lz4-napi'),
+    ...words('pino prom-client re2js reflect-metadata snappy string-width valibot ws yaml'),
   ]);
 });

@@ -1,8 +1,9 @@
 /** `flotilla controller list | add ID… | remove ID…`. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createColors } from 'picocolors';
 import type { Admin, ClusterDescription, RaftGroupDescription } from '../../client/index.ts';
 import { Failure } from '../failures.ts';
+import { coloursOf } from '../output/colours.ts';
 import { table } from '../output/table.ts';
 import type { Call, Session } from '../session.ts';
 
@@ -31,7 +32,7 @@ export async function listControllers(session: Session): Promise<void> {
   const { cluster, rows } = await poll(client.admin, session.call);
   const { quorumRecovery } = cluster;
   if (session.json) return void (await session.out.json({ controllers: rows, quorumRecovery }));
-  const { red, yellow } = createColors(session.colour);
+  const { red, yellow } = coloursOf(session.colour);
   const paint = { leader: String, voter: String, adding: yellow, 'catching-up': yellow, removing: yellow, down: red };
   const cells = rows.map(({ id, address, status, replicaId, lag }) => [
     id,

@@ -1,5 +1,5 @@
 /** `flotilla log describe | verify | dump DIR`: inspects the data directory of a stopped broker, without changing it. */
-import { createColors } from 'picocolors';
+
 import { FlotillaError } from '../../base/errors.ts';
 import { decodeGroupKey, formatGroupKey, METADATA_GROUP } from '../../base/ids.ts';
 import type { NormalizedOffsetSpec } from '../../client/index.ts';
@@ -20,6 +20,7 @@ import { StoredTransactions, storedMarker, type TransactionCounts } from '../../
 import { decodeRemoteTier } from '../../storage/log/remote-tier.ts';
 import { isRecordBatch } from '../../storage/payload.ts';
 import { Failure, UsageError } from '../failures.ts';
+import { coloursOf } from '../output/colours.ts';
 import { byteSize, count, integerText } from '../output/format.ts';
 import { Progress } from '../output/progress.ts';
 import { table } from '../output/table.ts';
@@ -173,7 +174,7 @@ function describeReplica(replica: StoredReplica, name: string) {
 }
 
 function replicaTable(rows: readonly ReturnType<typeof describeReplica>[], colour: boolean): string {
-  const { red } = createColors(colour);
+  const { red } = coloursOf(colour);
   return table(
     ['PARTITION', 'REPLICA', 'TERM', 'ENTRIES', 'IN SEGMENTS', 'CLEANED', 'START OFFSET', 'SEGMENTS', 'SIZE', 'IN THE WAL', 'STATE'],
     rows.map((row) => [

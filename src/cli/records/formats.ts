@@ -4,7 +4,7 @@ import { quoted } from '../../base/format-value.ts';
 import type { ConsumerRecord } from '../../client/index.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { Failure } from '../failures.ts';
-import { buffer, fromBase64, type RecordEncoding, toBase64 } from './base64.ts';
+import { buffer, fromBase64, type RecordEncoding } from './base64.ts';
 import { type DecodedParts, type LineRecord, type ReadOptions, readJson, writeDecodedJson, writeJson } from './json.ts';
 
 export type RecordFormat = 'value' | 'key-value' | 'json';
@@ -45,12 +45,12 @@ export function decodedLine(format: RecordFormat, record: ConsumerRecord, decode
 }
 
 function base64(bytes: Uint8Array | null): string {
-  return bytes === null ? NULL : toBase64(bytes);
+  return bytes === null ? NULL : bytes.toBase64();
 }
 
 /** Formats headers as `NAME:VALUE,…`, with names and values in base64. */
 function headersText(headers: readonly RecordHeader[]): string {
-  return headers.map(({ key, value }) => `${toBase64(Buffer.from(key))}:${base64(value)}`).join(',');
+  return headers.map(({ key, value }) => `${Buffer.from(key).toBase64()}:${base64(value)}`).join(',');
 }
 
 /** Returns a parser that turns a line into a record, or undefined if the line has none. It throws {@link Failure} for an invalid line. */

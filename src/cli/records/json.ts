@@ -10,7 +10,7 @@ import { headersOfCopy } from '../../record/job-id.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { timeOf } from '../arguments/times.ts';
 import { Failure } from '../failures.ts';
-import { buffer, fromBase64, type RecordEncoding, toBase64 } from './base64.ts';
+import { buffer, fromBase64, type RecordEncoding } from './base64.ts';
 
 /** The fields of a line. `topic` and `offset` say where a record came from. A Base64 field takes precedence over its plain counterpart. */
 const FIELDS: readonly string[] = [
@@ -52,7 +52,7 @@ export function writeDecodedJson(record: ConsumerRecord, decoded: DecodedParts):
 
 /** Formats a record as a JSON line. Invalid UTF-8 becomes U+FFFD in the text, so the exact bytes are then added in a Base64 field. */
 export function writeJson({ topic, partition, offset, timestamp, key, value, headers }: ConsumerRecord, encoding: RecordEncoding): string {
-  const base64: BytesToText = (bytes) => (bytes === null ? null : toBase64(bytes));
+  const base64: BytesToText = (bytes) => (bytes === null ? null : bytes.toBase64());
   const text: BytesToText = encoding === 'base64' ? base64 : (bytes) => (bytes === null ? null : buffer(bytes).toString());
   const fits = (bytes: Uint8Array | null): boolean => bytes === null || encoding === 'base64' || isUtf8(bytes);
   const object = headersObject(headers, text);

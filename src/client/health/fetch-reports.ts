@@ -2,7 +2,6 @@
 
 import { create } from '@bufbuild/protobuf';
 import type { BalancerMode, BalancerReport, BalancerState, BlockCause } from '../../base/balancer-status.ts';
-import { hex } from '../../base/bytes.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import type { MoveReason } from '../../base/move-reasons.ts';
@@ -97,7 +96,7 @@ async function fetchTopics(
         channel.unary(Admin.method.metadata, create(MetadataRequestSchema), options),
         channel.unary(Admin.method.listReassignments, create(ListReassignmentsRequestSchema), options),
       ]);
-      const topics = metadata.topics.map(({ topicId, name, partitions }) => ({ topicId: hex(topicId), name, partitions }));
+      const topics = metadata.topics.map(({ topicId, name, partitions }) => ({ topicId: topicId.toHex(), name, partitions }));
       return { topics, moves: moves.partitions };
     } catch (error) {
       throwIfAborted(signal);
@@ -146,11 +145,11 @@ function reportFromWire(response: HealthResponse, clockMs: number): BrokerReport
     clockAheadMs: Number(response.clockMs) - clockMs,
     brokers: response.brokers,
     notReady: response.notReady,
-    replicas: new Map(response.topics.map((topic) => [hex(topic.topicId), replicasOf(topic)])),
+    replicas: new Map(response.topics.map((topic) => [topic.topicId.toHex(), replicasOf(topic)])),
     minInsyncReplicas: new Map(
-      response.topics.flatMap(({ topicId, minInsyncReplicas: least }) => (least > 0 ? [[hex(topicId), least]] : [])),
+      response.topics.flatMap(({ topicId, minInsyncReplicas: least }) => (least > 0 ? [[topicId.toHex(), least]] : [])),
     ),
-    loads: new Map(response.loads.map((load) => [hex(load.topicId), topicLoadOf(load)])),
+    loads: new Map(response.loads.map((load) => [load.topicId.toHex(), topicLoadOf(load)])),
     troubles: response.troubles.map(({ group, kind, detail }) => ({ group, kind: troubles[kind] ?? 'failed', detail })),
     troubleCount: response.troubleCount,
     unlistedTroubles: response.unlistedTroubles.map(({ kind, count }) => ({ kind: troubles[kind] ?? 'failed', count })),

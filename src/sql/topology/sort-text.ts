@@ -6,7 +6,6 @@
  * `.` becomes `z`.
  */
 
-import { hex } from '../../base/bytes.ts';
 import { type JsonNode, JsonNumber } from '../../base/json/tree.ts';
 import type { Decimal } from '../../values/decimal.ts';
 import { rulesOf } from '../collations/rules.ts';

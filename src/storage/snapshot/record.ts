@@ -25,8 +25,8 @@
  * or chain, and its log starts at index 1.
  */
 import { must } from '../../base/assert.ts';
-import { fromBase64, toBase64 } from '../../base/base64.ts';
-import { concat, hex, viewOf } from '../../base/bytes.ts';
+import { fromBase64 } from '../../base/base64.ts';
+import { concat, viewOf } from '../../base/bytes.ts';
 import { countReferences, release } from '../../base/counted-buffers.ts';
 import type { Disk } from '../../base/environment.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
@@ -96,7 +96,7 @@ export function encodeSnapshot(snapshot: SegmentSnapshot, crc32: Crc32): Uint8Ar
  */
 export function snapshotParts(snapshot: SegmentSnapshot, crc32: Crc32): Uint8Array[] {
   const { state, remote, ...described } = snapshot;
-  const json = new TextEncoder().encode(JSON.stringify({ ...described, remote: remote && toBase64(encodeRemoteTier(remote)) }));
+  const json = new TextEncoder().encode(JSON.stringify({ ...described, remote: remote && encodeRemoteTier(remote).toBase64() }));
   const bytes = new Uint8Array(HEADER_BYTES + json.length);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, MAGIC);
@@ -153,7 +153,7 @@ export function snapshotName({ nextOffset, lastIndex }: Pick<SegmentSnapshot, 'n
 export function describeConfiguration(
   configuration: { readonly index: number; readonly payload: Uint8Array } | undefined,
 ): SegmentSnapshot['configuration'] {
-  return configuration && { index: configuration.index, payload: hex(configuration.payload) };
+  return configuration && { index: configuration.index, payload: configuration.payload.toHex() };
 }
 
 export async function writeSnapshot(disk: Disk, directory: string, snapshot: SegmentSnapshot, crc32: Crc32): Promise<void> {

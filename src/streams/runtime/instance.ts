@@ -1,7 +1,6 @@
 /** One running copy of an application. It deploys the topology, joins the group, and does both again when the topics change. */
 import { abortable } from '../../base/abort.ts';
 import { backoffMs } from '../../base/backoff.ts';
-import { hex } from '../../base/bytes.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
@@ -117,7 +116,7 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
     base: Omit<InstanceContext, 'msLeftToClose' | 'erasure'>,
     { cryptography, fetch }: StreamsPlatform,
   ) {
-    this.id = hex(cryptography.randomBytes(4));
+    this.id = cryptography.randomBytes(4).toHex();
     this.#definition = definition;
     const msLeftToClose = () => (this.#closeByMs === undefined ? undefined : Math.max(0, this.#closeByMs - base.environment.monotonicMs()));
     this.#base = { ...base, msLeftToClose, erasure: this.#erasure };

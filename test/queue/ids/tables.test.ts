@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { hex } from '../../../src/base/bytes.ts';
 import { IdArrivals, MAX_ARRIVALS, MAX_SKIPPED_BLOCKS } from '../../../src/broker/partition/id-arrivals.ts';
 import { type IdRow, RowKind } from '../../../src/queue/ids/id-row.ts';
 import { FIRST_KEY, IdTable } from '../../../src/queue/ids/id-table.ts';
@@ -41,7 +40,7 @@ test.each(seeds([], 1))('seed %i: a table of ids behaves like a sorted list, wha
     const restored = new IdTable();
     restored.read(new ByteReader(bytesOf(table)));
     expect(JSON.stringify(restored.list(FIRST_KEY, 10_000))).toBe(JSON.stringify(model));
-    expect(hex(bytesOf(restored))).toBe(hex(bytesOf(table)));
+    expect(bytesOf(restored).toHex()).toBe(bytesOf(table).toHex());
   }
   expect(table.size).toBe(0);
 });

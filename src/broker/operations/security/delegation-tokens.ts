@@ -2,7 +2,6 @@
  * Creates, renews, expires and describes delegation tokens (KIP-48, KIP-373). Times come from the clock of the broker that gets the
  * request.
  */
-import { toBase64 } from '../../../base/base64.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { passwordsOf } from '../../../controller/security.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
@@ -152,7 +151,7 @@ export class DelegationTokens {
    * option.
    */
   #newId(): string {
-    return toBase64(this.#context.cryptography.randomBytes(18)).slice(0, 22).replaceAll('+', 'p').replaceAll('/', 's');
+    return this.#context.cryptography.randomBytes(18).toBase64().slice(0, 22).replaceAll('+', 'p').replaceAll('/', 's');
   }
 
   #nowMs(): number {

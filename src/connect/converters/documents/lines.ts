@@ -1,5 +1,4 @@
 /** Splits a file of text into lines. */
-import { hex } from '../../../base/bytes.ts';
 import { DataError } from '../../api/errors.ts';
 
 const MAX_LINE = 64 << 20;
@@ -8,7 +7,7 @@ const NO_TEXT = { '504b0304': 'a ZIP archive or an Excel workbook', d0cf11e0: 'a
 
 export function encodingOf(head: Uint8Array, fallback: string): string {
   const byStart = (table: Readonly<Record<string, string>>) =>
-    Object.entries(table).find(([start]) => hex(head.subarray(0, 4)).startsWith(start))?.[1];
+    Object.entries(table).find(([start]) => head.subarray(0, 4).toHex().startsWith(start))?.[1];
   const kind = byStart(NO_TEXT);
   if (kind !== undefined) throw new DataError(`The file is ${kind}. Save it as CSV, JSON or XML.`);
   return byStart(MARKS) ?? fallback;
