@@ -25,6 +25,9 @@ const plainRequire: Plugin = {
   },
 };
 
+/** This package has no CommonJS, which Jest needs. So what Flotilla uses of it is converted too, into `lib/packages`. */
+const ONLY_ES_MODULES = '@exodus/bytes';
+
 const NODE_VERSION = 'node-version.js';
 
 /** Returns the first statement of an entry point. It throws on a Node that is too old, before any other module is loaded. */
@@ -40,12 +43,13 @@ export async function buildEntryPoints(entryPoints: EntryPoints, compiled: strin
     cwd: compiled,
     platform: 'node',
     tsconfig: false,
-    external: (id) => !id.startsWith('.') && !isAbsolute(id),
+    external: (id) => !id.startsWith('.') && !isAbsolute(id) && !id.startsWith(ONLY_ES_MODULES),
     plugins: [plainRequire],
     output: {
       format: 'cjs',
       dir: lib,
       preserveModules: true,
+      entryFileNames: ({ name }) => `${name.replace(/^.*node_modules/, 'packages')}.js`,
       preserveModulesRoot: compiled,
       // By default Jest has no `import()`.
       dynamicImportInCjs: false,

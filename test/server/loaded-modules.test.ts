@@ -57,8 +57,8 @@ test('a running broker can load only the listed folders and packages besides tho
   }).toEqual({
     folders: ['admin', 'client', 'values'],
     packages: [
-      ...words('@aws-sdk/credential-provider-node @marcbachmann/cel-js @node-rs/crc32 @rgrove/parse-xml @valibot/to-json-schema'),
-      ...words('aws4 croner jose level lz4-napi prom-client snappy valibot ws'),
+      ...words('@aws-sdk/credential-provider-node @exodus/bytes @marcbachmann/cel-js @node-rs/crc32 @rgrove/parse-xml'),
+      ...words('@valibot/to-json-schema aws4 croner jose level lz4-napi prom-client snappy valibot ws'),
     ],
   });
 });

@@ -148,15 +148,19 @@ function checkDecoded(line: JsonLine, name: string, isEncoded: boolean, form: st
     throw new Failure(`The line's form is ${formatValue(own)}. Give it with --form.`);
 }
 
+/** What to do with a file that is one JSON array of records. */
+export const ONE_PER_LINE = "Write one record per line, as `jq -c '.[]'` does.";
+
 /** Parses a line. It requires a value and rejects unknown fields, because a typo would otherwise turn the record into a tombstone. */
 function parseLine(text: string): JsonLine {
+  if (text.startsWith('[')) throw new Failure(`The input is a JSON array. ${ONE_PER_LINE}`);
   let line: unknown;
   try {
     line = JSON.parse(text);
   } catch (error) {
     throw new Failure(`The line is not JSON: ${sentenceOf(error)} Write one record per line, as \`jq -c\` does.`);
   }
-  if (typeof line !== 'object' || line === null || Array.isArray(line))
+  if (typeof line !== 'object' || line === null)
     throw new Failure(`The line is ${formatValue(line)}, but a record must be an object such as {"key":"a","value":"b"}.`);
   const unknown = Object.keys(line).find((name) => !FIELDS.includes(name));
   if (unknown !== undefined) {

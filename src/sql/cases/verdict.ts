@@ -31,7 +31,7 @@ export function jsonOf({ topic, key, value, timestamp, window, headers }: CaseRe
     value,
     timestamp: timestamp === undefined ? undefined : number(timestamp),
     window: window && object({ start: number(window.start), end: number(window.end), type: window.type }),
-    headers: headers?.map((header) => object({ KEY: header.key, VALUE: header.value && header.value.toBase64() })),
+    headers: headers?.map((header) => object({ KEY: header.key, VALUE: header.value?.toBase64() ?? null })),
   });
 }
 

@@ -102,7 +102,7 @@ export function entryText(entry: ProcessingEntry, queryId: string, time: number,
     threadName,
     errorMessage: detail ?? summary,
     record: record && lenientText(record),
-    recordB64: record && record.toBase64(),
+    recordB64: record ? record.toBase64() : record,
     cause: place?.offset === undefined ? [] : [`The record at offset ${place.offset} of partition ${place.partition} of ${place.topic}.`],
   };
   const fields = Object.fromEntries(PARTS[part].map((name) => [name, values[name] ?? null]));

@@ -27,7 +27,7 @@ function writerOf(type: SqlType): (value: never) => string {
     case 'INTERVAL':
       return intervalText;
     case 'BYTES':
-      return toBase64;
+      return (bytes: Uint8Array) => bytes.toBase64();
     case 'DATE':
       return dateText;
     case 'TIME':

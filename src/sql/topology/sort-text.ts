@@ -46,7 +46,7 @@ function digitWriterOf(type: SqlType): (value: never) => string {
     case 'JSON':
       return (json: string) => (json === '[]' ? '' : jsonDigits(parseJsonTree(json), keyOrderOf(type), ofText));
     case 'BYTES':
-      return hex;
+      return (bytes: Uint8Array) => bytes.toHex();
     case 'DECIMAL':
       return ({ unscaled }: Decimal) => (unscaled + 10n ** BigInt(type.precision)).toString(16).padStart(type.precision + 1, '0');
     case 'DOUBLE':

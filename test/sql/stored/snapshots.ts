@@ -31,7 +31,7 @@ export async function resume({ plan, stores, inputs }: Omit<Snapshot, 'statement
   const { definition } = await buildTopology(plan, { ...caseOptions, application: 'stored', registry: topics.registry });
   const outputs: string[] = [];
   const written = ({ key, value, timestamp }: WrittenRecord) =>
-    outputs.push(`${key && key.toBase64()} ${value && new TextDecoder().decode(value)} ${timestamp}`);
+    outputs.push(`${key?.toBase64() ?? null} ${value && new TextDecoder().decode(value)} ${timestamp}`);
   const run = new MemoryRun(definition, { partitionsOf: () => 1, nowMs: 0, hasClock: false, cacheBytes: 0, written });
   for (const [name, entries] of Object.entries(stores)) for (const [key, value] of entries) run.local(name, 0).apply(key, value);
   run.restart();

@@ -3,7 +3,6 @@
  * from INT to BIGINT, or the key gains a column.
  */
 
-
 import { byIdentity } from '../../../base/cache.ts';
 
 import { JsonNumber } from '../../../base/json/tree.ts';
