@@ -15,6 +15,7 @@ import { applicationSettings, instanceSettings, type StartOptions, type StreamsO
 import { MemoryDisk } from './state/disk.ts';
 import { StateDiskError } from './task/policy.ts';
 import { TestDriver, type TestDriverOptions } from './test-driver.ts';
+import { lookupErrorsOf } from './topology/lookups.ts';
 import { invalid } from './topology/quantities.ts';
 
 /** The tables to query, by the names that `stores` gives them. */
@@ -102,5 +103,6 @@ export function defineStreams(name: string, build: (from: Sources) => unknown, o
     if (flow?.graph === graph && (!('node' in flow) || flow.stored !== undefined)) return [key, flow as Queryable];
     throw invalid(`'${key}' cannot be queried, because it is no table with a store. Use toTable(name), after toStream() if need be.`);
   });
-  return new StreamsApplication({ ...settings, topology: graph, tables: new Map(tables) });
+  const policies = { ...settings.policies, lateErrors: options?.onLate === undefined ? lookupErrorsOf(graph) : undefined };
+  return new StreamsApplication({ ...settings, policies, topology: graph, tables: new Map(tables) });
 }
