@@ -82,7 +82,7 @@ export class Result implements ViewOperator<readonly KeyedChange[]> {
     return this.#rows.get(id)?.group;
   }
 
-  /** Stores a group with an id's row, or deletes it. A call of {@link replaceRow} must follow before the commit. */
+  /** Stores a group with an id's row, or deletes it. {@link replaceRow} or {@link keepRow} must follow before the commit. */
   setGroup(id: string, group: Group | undefined): void {
     const rows = this.#rows.get(id) ?? emptyRows();
     rows.group = group;
@@ -96,6 +96,13 @@ export class Result implements ViewOperator<readonly KeyedChange[]> {
     const isKept = text !== undefined && fits(text, this.#context);
     changed.rows.versions = isKept ? [{ text, count: 1 }] : [];
     changed.row = isKept ? row : undefined;
+  }
+
+  /** Keeps an id's row although its group has changed. */
+  keepRow(id: string): void {
+    const rows = this.#rows.get(id) as ResultRows;
+    // An entry without a record key may be stored as its group alone, from which the row would be computed again.
+    if (rows.publishedCopies > 0) rows.recordKey ||= this.#topic.keys.keyOf(id, decodeRow(rows, undefined), 1);
   }
 
   flush(): void {
