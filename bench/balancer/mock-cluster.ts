@@ -90,6 +90,7 @@ export class MockCluster implements AsyncDisposable {
       validateTopicConfig: () => undefined,
       validateBrokerConfigs: () => undefined,
       here: { brokerId, peerAddress: 'broker-1:1' },
+      peerAddresses: () => [],
       identify: async () => undefined,
       transfer: async () => undefined,
       mayLead: () => true,

@@ -3,6 +3,7 @@ import type { MoveReason } from './move-reasons.ts';
 
 /** The broker setting that holds the {@link BalancerMode}. */
 export const BALANCER_MODE = 'flotilla.balancer.mode';
+export const DEFAULT_BALANCER_MODE = 'full';
 
 export const balancerModes = ['full', 'repair', 'off'] as const;
 

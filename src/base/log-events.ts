@@ -72,11 +72,6 @@ const BROKER_EVENTS: LogEvents = {
   /** The broker finished transferring leadership during shutdown. `left` is the number of partitions that it still leads. */
   'broker.handed-over': ['info'],
   /**
-   * The cluster's feature level is too low for `broker.machine` or `broker.processes`. Start the broker without them, upgrade all brokers,
-   * run `flotilla feature upgrade`, and set them again.
-   */
-  'broker.machine-too-early': ['error'],
-  /**
    * This broker refused a caller that could not prove that it is a broker. If the caller is one of your brokers, follow the advice in
    * `reason`.
    */
@@ -206,6 +201,8 @@ const BROKER_EVENTS: LogEvents = {
   'controller.decision-failed': ['info'],
   /** The metadata quorum was recovered without this broker. The broker deletes its old replica and follows the new quorum. */
   'controller.left-behind': ['warn'],
+  /** The controller migrated the metadata of an earlier release. `fromLevel` is the feature level that it found. */
+  'controller.migrated': ['info'],
   /** This broker opened its replica of the metadata log. */
   'controller.opened': ['info'],
   /** This broker left the metadata quorum and deleted its replica of the metadata log. */

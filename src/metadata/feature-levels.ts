@@ -73,5 +73,10 @@ export const BALANCER_LEVEL = 17;
 export const SAFE_DEFAULTS_LEVEL = 18;
 /** The feature level that a new cluster starts at, and the highest that this build supports. */
 export const FEATURE_LEVEL = SAFE_DEFAULTS_LEVEL;
-/** The lowest feature level that this build supports. */
-export const MIN_FEATURE_LEVEL = 1;
+/** The floor: the highest level of the previous release, and the lowest that this build works at. See controller/migration.ts. */
+export const MIN_FEATURE_LEVEL = 17;
+
+/** Whether the metadata is of a cluster that has not been migrated to the floor. Level 0 means that there is no metadata yet. */
+export function isBelowFloor({ featureLevel }: { readonly featureLevel: number }): boolean {
+  return featureLevel > 0 && featureLevel < MIN_FEATURE_LEVEL;
+}

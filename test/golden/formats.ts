@@ -7,7 +7,7 @@ import { decodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
 import type { GroupsImage } from '../../src/coordinator/group/state/image.ts';
 import { groupCodec } from '../../src/coordinator/group/state/records.ts';
 import { applyRecords } from '../../src/metadata/apply.ts';
-import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
+import { decodeImage } from '../../src/metadata/checkpoint.ts';
 import type { MetadataImage } from '../../src/metadata/image.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../src/raft/core/configuration.ts';
@@ -505,42 +505,36 @@ export const formats: readonly Format[] = [
   },
   {
     name: 'metadata-image-v6',
-    write: () => encodeImage(parityImage),
     read: (bytes) => parityText(decodeImage(bytes)),
     says: parityText(parityImage),
     uncovered: 'all',
   },
   {
     name: 'metadata-image-v5',
-    write: () => encodeImage(machinesImage),
     read: (bytes) => securedText(decodeImage(bytes)),
     says: securedText(machinesImage),
     uncovered: 'all',
   },
   {
     name: 'metadata-image-v4',
-    write: () => encodeImage(securedImage),
     read: (bytes) => securedText(decodeImage(bytes)),
     says: securedText(securedImage),
     uncovered: 'all',
   },
   {
     name: 'metadata-image-v3',
-    write: () => encodeImage({ ...movedImage, featureLevel: 4 }),
     read: (bytes) => imageText(decodeImage(bytes)),
     says: imageText({ ...movedImage, featureLevel: 4 }),
     uncovered: 'all',
   },
   {
     name: 'metadata-image-v2',
-    write: () => encodeImage(movedImage),
     read: (bytes) => imageText(decodeImage(bytes)),
     says: imageText(movedImage),
     uncovered: 'all',
   },
   {
     name: 'metadata-image-v1',
-    write: () => encodeImage(image),
     read: (bytes) => imageText(decodeImage(bytes)),
     says: imageText(image),
     uncovered: 'all',

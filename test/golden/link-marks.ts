@@ -3,8 +3,7 @@ import type { TopicId } from '../../src/base/ids.ts';
 import { decodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
 import { partitionKey } from '../../src/coordinator/group/state/partition-key.ts';
 import { type GroupRecord, groupCodec } from '../../src/coordinator/group/state/records.ts';
-import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
-import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
+import { decodeImage } from '../../src/metadata/checkpoint.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
 import { type Acl, aclKey } from '../../src/security/acl.ts';
@@ -59,7 +58,6 @@ export const linkMarkFormats: readonly Format[] = [
   },
   {
     name: 'metadata-image-copied-acls-v11',
-    write: () => encodeImage(applyRecords(emptyImage, 1, records).image),
     read: (bytes) => [ofUser, ofGroup].map((acl) => decodeImage(bytes).security.acls.get(aclKey(acl))),
     says: [
       { ...ofUser, link: 'old' },

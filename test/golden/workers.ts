@@ -5,7 +5,7 @@ import { decodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
 import type { GroupsImage } from '../../src/coordinator/group/state/image.ts';
 import { type GroupRecord, groupCodec } from '../../src/coordinator/group/state/records.ts';
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
-import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
+import { decodeImage } from '../../src/metadata/checkpoint.ts';
 import type { MetadataImage } from '../../src/metadata/image.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
@@ -63,7 +63,6 @@ export const workersFormats: readonly Format[] = [
   },
   {
     name: 'metadata-image-v7',
-    write: () => encodeImage(image),
     read: (bytes) => imageText(decodeImage(bytes)),
     says: imageText(image),
     uncovered: 'all',

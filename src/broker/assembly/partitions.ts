@@ -10,6 +10,7 @@ import type { MirrorHost } from '../links/mirrors/host.ts';
 import { DiskMonitor } from '../maintenance/disk-monitor.ts';
 import { partialRetentionOf } from '../maintenance/partial-retention.ts';
 import { addressOf } from '../membership/controllers.ts';
+import { fromFloor } from '../membership/floor.ts';
 import { ClientMetrics } from '../metrics/clients/client-metrics.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { ProduceLoad } from '../operations/fetch/catch-up-reads.ts';
@@ -223,7 +224,7 @@ function assignReplicas(
     replicaOf: (group) => storage.replicaOf(group),
     opensBare: (group) => storage.opensBare(group),
     host,
-    metadata,
+    metadata: fromFloor(metadata),
     get topicDefaults() {
       return dynamic.now.topicDefaults;
     },

@@ -6,6 +6,7 @@ import { QuorumController } from '../../controller/controller.ts';
 import { controllerService } from '../../controller/controller-service.ts';
 import { checkLeaderRacks } from '../../controller/leader-racks.ts';
 import { type ControllerRouter, routeController } from '../../controller/remote-controller.ts';
+import { checkEncryptionAtLevel } from '../config/backup-encryption.ts';
 import { topicSettings, validateDynamicConfig } from '../config/dynamic-config.ts';
 import { checkTiering } from '../config/tiering-rules.ts';
 import { validateTopicConfig, withoutUnknown } from '../config/topic-config.ts';
@@ -98,6 +99,7 @@ function openController(assemblyContext: AssemblyContext, cluster: ClusterContex
       checkTiering(after, before && topicSettings(before, topicDefaults), remote.url !== undefined);
     },
     validateBrokerConfigs: (image, set, after) => validateDynamicConfig(config, image, set, after),
+    validateFeatureLevel: (image) => checkEncryptionAtLevel(broker.config, image),
     tombstoneRecords: broker.remote && tombstoneRecords,
     transfer: (topicId: TopicId, partition: number, to: BrokerId, timeoutMs: number) =>
       transferLeadershipOf(cluster, topicId, { timeoutMs, forwarded: false, signal: undefined }, { partition, to }),
@@ -105,6 +107,7 @@ function openController(assemblyContext: AssemblyContext, cluster: ClusterContex
     isBusy: (brokerId: BrokerId) => assemblyContext.host.isBusy(brokerId),
     here: { brokerId: config.nodeId, peerAddress: localBroker.peerAddress, addresses: [...assemblyContext.advertised.values()] },
     identify: identifyAt,
+    peerAddresses: () => allAddresses(metadata.image, localBroker),
     leaderChanged,
     failed: broker.fatal,
   });

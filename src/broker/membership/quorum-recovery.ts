@@ -11,7 +11,6 @@ import { must } from '../../base/assert.ts';
 import type { Disk, DiskLock, Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, METADATA_GROUP, type ReplicaId } from '../../base/ids.ts';
-import { OPERATIONS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { metadataMachine } from '../../metadata/machine.ts';
 import { type MetadataRecord, metadataCodec } from '../../metadata/records.ts';
@@ -148,8 +147,6 @@ export class StoppedController {
     const last = lastOf(this.#opened);
     const own = { replicaId, brokerId, directoryId };
     const records: MetadataRecord[] = [
-      // Raise the feature level if needed, so that every broker that joins from now on understands these records.
-      { type: 'featureLevel', level: Math.max(this.#image.featureLevel, OPERATIONS_LEVEL) },
       {
         type: 'quorumRecovered',
         generation,
