@@ -175,12 +175,12 @@ async function planCopy(
 /** Names the exclusion if the request can only mean a live topic that stays out of backups, for which the usual advice would not work. */
 function refuseExcludedLiveTopic({ operations }: RestoreContext, request: WantedTopic): void {
   const { metadata, config } = operations.broker;
-  const { tombstones, featureLevel } = metadata.image;
+  const { tombstones } = metadata.image;
   const topic = imageOfTopic(metadata.image, request.name);
   if (topic === undefined || [...(tombstones?.values() ?? [])].some((tombstone) => matchesRequest(tombstone, request))) return;
   const setting = topic.configs.get(BACKUP_ENABLE);
   const isBackedUp = setting === undefined ? config.topicDefaults.isBackedUp : keepsInBackups(setting);
-  if (!isExcludedFromBackups(topic.name, isBackedUp, featureLevel)) return;
+  if (!isExcludedFromBackups(topic.name, isBackedUp)) return;
   const advice = 'If it was backed up at an earlier time, choose that time, and another name.';
   throw new FlotillaError(
     'RESOURCE_NOT_FOUND',
