@@ -1,6 +1,5 @@
 /** The settings of the balancer (docs/operations/balancing.md). */
 import { BALANCER_MODE, type BalancerMode, balancerModes, DEFAULT_BALANCER_MODE } from '../../base/balancer-status.ts';
-import type { EffectiveSetting } from './sources.ts';
 import type { ConfigKey } from './value.ts';
 
 export const balancerKeys = [
@@ -43,7 +42,7 @@ type BalancerKey = (typeof balancerKeys)[number]['key'];
 
 export function balancerConfig(
   values: { number(key: BalancerKey): number; text(key: BalancerKey): string | undefined },
-  settings: readonly EffectiveSetting[],
+  settings: readonly { readonly key: string; readonly source: string }[],
 ): BalancerConfig {
   const isSet = settings.some(({ key, source }) => key === BALANCER_MODE && source !== 'default');
   const mode = isSet ? values.text(BALANCER_MODE) : undefined;
