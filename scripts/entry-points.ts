@@ -5,6 +5,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, isAbsolute, join, posix } from 'node:path';
 import { build, type Plugin } from 'rolldown';
+import { keepPublicDeclarations } from './declarations.ts';
 import { root } from './repository.ts';
 
 /** By subpath, such as `./client`, a module's path below `src` without its extension. */
@@ -38,6 +39,10 @@ function checkOfNode(entryPoint: string): string {
 
 /** Converts the ES modules in `compiled`. The declarations must be in `lib` already. */
 export async function buildEntryPoints(entryPoints: EntryPoints, compiled: string, lib: string): Promise<void> {
+  keepPublicDeclarations(
+    lib,
+    Object.values(entryPoints).map((path) => join(lib, `${path}.d.ts`)),
+  );
   const { output } = await build({
     input: Object.fromEntries(Object.values(entryPoints).map((path) => [path, join(compiled, `${path}.js`)])),
     cwd: compiled,
@@ -45,12 +50,13 @@ export async function buildEntryPoints(entryPoints: EntryPoints, compiled: strin
     tsconfig: false,
     external: (id) => !id.startsWith('.') && !isAbsolute(id) && !id.startsWith(ONLY_ES_MODULES),
     plugins: [plainRequire],
+    preserveEntrySignatures: 'strict',
     output: {
       format: 'cjs',
       dir: lib,
-      preserveModules: true,
-      entryFileNames: ({ name }) => `${name.replace(/^.*node_modules/, 'packages')}.js`,
-      preserveModulesRoot: compiled,
+      // The modules share a few files. Each file adds to the time of an installation, and of a program's start.
+      chunkFileNames: 'chunks/[name]-[hash].js',
+      keepNames: true,
       // By default Jest has no `import()`.
       dynamicImportInCjs: false,
       strict: true,

@@ -16,6 +16,7 @@ import { SHIPPED_LIBRARIES } from '../src/platform/console-libraries/layout.ts';
 import { licenseNotices } from '../src/platform/package-licenses.ts';
 import { withoutTypes } from '../src/platform/web-files.ts';
 import { PACKED_LOCK_FILE } from '../src/worker/plugins/shipped.ts';
+import { withJsImports } from './declarations.ts';
 import { BROWSER, buildEntryPoints, type EntryPoints, entryPointFields } from './entry-points.ts';
 import { root, tool } from './repository.ts';
 import { sdkManual } from './sdk-manual.ts';
@@ -57,19 +58,6 @@ function readManifest(directory: string): Manifest {
 
 function writeJson(path: string, value: unknown): void {
   writeFileSync(path, `${JSON.stringify(value, null, 2)}\n`);
-}
-
-/** TypeScript keeps the .ts extension of imports in declarations, and older compilers reject it. */
-function rewriteDeclarations(directory: string): void {
-  for (const entry of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
-    if (!entry.endsWith('.d.ts')) continue;
-    const path = join(directory, entry);
-    writeFileSync(path, withJsImports(readFileSync(path, 'utf8')));
-  }
-}
-
-function withJsImports(text: string): string {
-  return text.replaceAll(/((?:from |import\()['"]\.[^'"]*)\.ts(['"])/g, '$1.js$2');
 }
 
 function sharedFields(): object {
@@ -139,7 +127,6 @@ function compile(directory: string, config: string, ...options: string[]): void 
   const [node = '', ...tsc] = tool('typescript', 'tsc');
   if (spawnSync(node, [...tsc, '-p', config, '--singleThreaded', ...options], { cwd: root, stdio: 'inherit' }).status !== 0)
     process.exit(1);
-  rewriteDeclarations(directory);
   cpSync(join(root, 'LICENSE'), join(directory, 'LICENSE'));
 }
 

@@ -6,14 +6,12 @@
  */
 import '../bin/check-node.js';
 import { existsSync, realpathSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
-// npm runs this script twice, because the development dependency `flotilla` links to this folder.
-const isBuilt = existsSync(join(root, 'cli/main.js'));
-if (isInstallersClone() && !isBuilt) {
+if (isInstallersClone()) {
   if (process.env['npm_config_global'] === 'true') {
     // With --global, npm does not install the build's dependencies (https://github.com/npm/cli/issues/8440).
     console.error('npm --global cannot build a package from a git URL. Install flotilla without --global, or run it with npx and the URL.');
@@ -23,7 +21,7 @@ if (isInstallersClone() && !isBuilt) {
 }
 
 /**
- * package.json may change only in such a clone, but `prepare` also runs in a developer's own. If a later npm or pnpm renames these
+ * Only such a clone may be rebuilt, but `prepare` also runs in a developer's own. If a later npm or pnpm renames these
  * variables, `npm run check -- package` fails with it.
  */
 function isInstallersClone() {
