@@ -26,7 +26,7 @@ const plainRequire: Plugin = {
   },
 };
 
-/** This package has no CommonJS, which Jest needs. So what Flotilla uses of it is converted too, into `lib/packages`. */
+/** This package has no CommonJS, which Jest needs. So what Flotilla uses of it is converted too. */
 const ONLY_ES_MODULES = '@exodus/bytes';
 
 const NODE_VERSION = 'node-version.js';
