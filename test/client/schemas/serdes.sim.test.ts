@@ -374,7 +374,8 @@ describe('reading', () => {
     await cluster.records(side.name, { count: 3 });
     stop.abort();
     await done;
-    expect(await values(side.name, avro(v1))).toEqual([{ id: 'a' }, { id: 'b' }, { id: 'c' }]);
+    // The records have no keys, so the first two finish in any order.
+    expect(new Set(await values(side.name, avro(v1)))).toEqual(new Set([{ id: 'a' }, { id: 'b' }, { id: 'c' }]));
     expect([handled, away.registry.calls, await cluster.records(deadLetter)]).toEqual([3, calls, []]);
   });
 
