@@ -3,13 +3,10 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkOut } from '../test/upgrade/base.ts';
+import { checkOut, PREVIOUS_RELEASE } from '../test/upgrade/releases.ts';
 import { root, tool } from './repository.ts';
-
-/** The previous release. */
-const BASE = 'a01e9643c4e159619361289d72900b0bb44426c7';
 
 using directory = mkdtempDisposableSync(join(tmpdir(), 'flotilla-proto-'));
 const [node = '', ...buf] = tool('@bufbuild/buf', 'buf');
-const args = [...buf, 'breaking', '--against', checkOut(BASE, directory.path)];
+const args = [...buf, 'breaking', '--against', checkOut(PREVIOUS_RELEASE.commit, directory.path)];
 process.exitCode = spawnSync(node, args, { cwd: root, stdio: 'inherit' }).status ?? 1;

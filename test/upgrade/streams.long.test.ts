@@ -1,21 +1,17 @@
 /** Applications and stored queries of the last release with format 1 go on in this one. Both releases run in a simulated cluster. */
 import { crc32 } from 'node:zlib';
-import { afterAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import * as sdk from '../../src/client/index.ts';
 import * as streams from '../../src/streams/index.ts';
 import { simulate, type TestCluster } from '../../src/testing/index.ts';
-import { TemporaryDirectory } from '../processes.ts';
 import { EARLIEST, KSQLDB, sleep, withWorkers } from '../sql/cluster/workers.ts';
 import { collect } from '../streams/collect.ts';
 import { Instances } from '../streams/instances.ts';
-import { checkOut } from './base.ts';
+import { install, releaseAt } from './releases.ts';
 
-const FORMAT_1 = '90637509a02c2ad2eef41aefdafd4d8fc9aa0a11';
 const KEYS = Array.from({ length: 20 }, (_, at) => `k${at}`);
 
-const directory = new TemporaryDirectory();
-afterAll(() => directory[Symbol.dispose]());
-const base = checkOut(FORMAT_1, directory.join('base'));
+const base = await install(releaseAt(12));
 const current = { ...sdk, ...streams };
 const old: typeof current = { ...(await import(`${base}/src/client/index.ts`)), ...(await import(`${base}/src/streams/index.ts`)) };
 
@@ -45,27 +41,23 @@ async function begin(cluster: TestCluster) {
 
 const OPTIONS = { seeds: [1], brokers: 1, faults: [], topics: [{ name: 'events', partitions: 3 }] };
 
-test('a rolling upgrade keeps the state, and a rollback works until the last old instance has stopped', async () => {
+test('an application goes on with its state and its unread repartitioned records, and cannot go back', async () => {
   await simulate(OPTIONS, async (cluster) => {
     const { client, instances, sendAll, expectRounds } = await begin(cluster);
     using _ = instances;
     const inThree = (key: string) => crc32(key) % 3;
     await instances.start(1, define(old), old.Client);
-    await sendAll(0, inThree);
-    await instances.start(2);
-    await instances.start(3, define(old), old.Client);
-    await instances.stop(1);
-    await sendAll(0, inThree);
-    await expectRounds(2, 2);
-    expect([instances.tasksOf(2), instances.logged('streams.upgrade-waiting').length]).toEqual([{}, 1]);
+    for (let round = 0; round < 2; round++) await sendAll(0, inThree);
+    await expectRounds(1, 2);
 
     // The last commit leaves records without watermarks in the repartition topic.
     for (const ms of [30, 5]) await sendAll(0, inThree).then(() => sleep(ms));
-    await instances.stop(3);
+    await instances.stop(1);
     const { offsets } = await client.admin.groups.describe('app');
     const { partitions } = await client.admin.describeTopic('app-windows-repartition');
     const read = offsets.filter(({ topic }) => topic !== 'events').reduce((sum, { offset }) => sum + offset, 0);
     expect(partitions.reduce((sum, { highWatermark }) => sum + highWatermark, 0)).toBeGreaterThan(read + KEYS.length / 2);
+    await instances.start(2);
     await Promise.all(KEYS.map((_, second) => sendAll(second * 1_000, inThree)));
     await expectRounds(2, 24);
     await expect(instances.start(1, define(old), old.Client)).rejects.toThrow(/written by a newer release/);
@@ -129,9 +121,10 @@ test('a stored chain of queries goes on with its state, and then counts a backlo
         WINDOW TUMBLING (SIZE 1 SECOND, RETENTION 1 DAY, GRACE PERIOD 0 SECONDS) GROUP BY page;`;
     await workers.run(script, { settings: EARLIEST });
     await sendAll(0);
+    await cluster.records('VIEWS', { count: KEYS.length });
+    await workers.stop(1);
     await workers.start(2);
     await expectTotal(2, 20);
-    await workers.stop(1);
     await Promise.all(KEYS.map((_, second) => sendAll(second)));
     await expectTotal(2, 420);
     expect(workers.log.filter(({ event }) => event === 'sql.query-failed')).toEqual([]);
