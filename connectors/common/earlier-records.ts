@@ -22,7 +22,7 @@ export interface NewCopy {
   exists(): Promise<boolean>;
 }
 
-/** Calls `visit` with each record until it returns true, and returns whether it did. A record for which it throws `DataError` is skipped. */
+/** Calls `visit` with each record until it returns true, and returns whether it did. Skips a record for which it throws `DataError`. */
 export async function someRecord(records: AsyncIterable<SinkRecord>, visit: (record: SinkRecord) => boolean): Promise<boolean> {
   for await (const record of records) {
     try {

@@ -1,4 +1,4 @@
-/** The checksums of a broker. Each picks the fastest implementation for the input's length. `seed` is the checksum of the preceding bytes. */
+/** A broker's checksums. Each picks the fastest implementation for the input's length. `seed` is the checksum of the preceding bytes. */
 import * as zlib from 'node:zlib';
 import { IEEE } from '../base/crc32.ts';
 import type { Crc32c } from '../record/types.ts';
