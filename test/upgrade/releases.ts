@@ -3,7 +3,6 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { cached } from '../interop/cache.ts';
 
 export interface Release {
   /** The full hash, because a shallow clone cannot fetch a short one. */
@@ -30,12 +29,6 @@ export function releaseAt(level: number): Release {
   const release = RELEASES.find((each) => each.level === level);
   if (release === undefined) throw new Error(`No release has level ${level}. The levels are ${RELEASES.map((each) => each.level)}.`);
   return release;
-}
-
-/** Returns a directory with a release's sources and the libraries that it locks. The first call for a release installs them. */
-export function install({ commit }: Release): Promise<string> {
-  const options = ['--omit=dev', '--workspaces=false', '--ignore-scripts', '--no-audit', '--no-fund'];
-  return cached(`flotilla-${commit}`, (directory) => ['npm', 'ci', '--prefix', checkOut(commit, directory), ...options]);
 }
 
 /** Imports a module of a release. */

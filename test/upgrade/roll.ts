@@ -16,9 +16,10 @@ import { LogWorkload } from '../jepsen-lite/workloads/log.ts';
 import { flotillaLog } from '../jepsen-lite/workloads/log-client.ts';
 import { freePorts, RestartCommand, run, until } from '../processes.ts';
 import { IDS, PORTS, ReleaseCluster } from './cluster.ts';
+import { install } from './install.ts';
 import { checkJobsKept, finishJobs, leaveJobs } from './jobs.ts';
 import { operate } from './operations.ts';
-import { CURRENT_SOURCES, importFrom, install, PREVIOUS_RELEASE } from './releases.ts';
+import { CURRENT_SOURCES, importFrom, PREVIOUS_RELEASE } from './releases.ts';
 
 const SETTINGS = {
   // Small segments close often, so each release reads files that the other wrote.

@@ -7,7 +7,8 @@ import { simulate, type TestCluster } from '../../src/testing/index.ts';
 import { EARLIEST, KSQLDB, sleep, withWorkers } from '../sql/cluster/workers.ts';
 import { collect } from '../streams/collect.ts';
 import { Instances } from '../streams/instances.ts';
-import { install, releaseAt } from './releases.ts';
+import { install } from './install.ts';
+import { releaseAt } from './releases.ts';
 
 const KEYS = Array.from({ length: 20 }, (_, at) => `k${at}`);
 
