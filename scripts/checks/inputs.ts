@@ -60,7 +60,9 @@ function isAmong(listed: readonly string[], path: string): boolean {
 }
 
 export function inputsOf(step: Step): ReadonlySet<string> {
-  return known.getOrInsertComputed(step, () => reachedFrom([...entryPointsOf(step), ...(step.reads ?? [])]));
+  const inputs = known.get(step) ?? reachedFrom([...entryPointsOf(step), ...(step.reads ?? [])]);
+  known.set(step, inputs);
+  return inputs;
 }
 
 /** Returns the modules that the step runs. Its commands may take their seed from the first one. */

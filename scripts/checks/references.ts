@@ -25,7 +25,9 @@ export const isModule = (path: string): boolean => /\.(?:ts|m?js)$/.test(path);
 
 /** Returns what a module refers to, or the contents of a folder without its tests and READMEs. Other files refer to nothing. */
 export function referencesOf(path: string): readonly string[] {
-  return known.getOrInsertComputed(path, () => findReferences(path));
+  const references = known.get(path) ?? findReferences(path);
+  known.set(path, references);
+  return references;
 }
 
 function findReferences(path: string): string[] {

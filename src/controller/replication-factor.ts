@@ -131,7 +131,9 @@ class NewReplicaDisks {
   }
 
   of(brokerId: BrokerId): number {
-    return this.#at.getOrInsert(brokerId, this.#at.size);
+    const at = this.#at.get(brokerId) ?? this.#at.size;
+    this.#at.set(brokerId, at);
+    return at;
   }
 
   get used(): SetTargetsRecord['disks'] {

@@ -27,5 +27,7 @@ export function mayBeSharedProducerId(image: MetadataImage, producerId: number):
 }
 
 function hasPromotedTopics({ topics }: MetadataImage): boolean {
-  return withPromotions.getOrInsertComputed(topics, () => [...topics.values()].some(({ mirror }) => mirror?.promotion !== undefined));
+  const found = withPromotions.get(topics) ?? [...topics.values()].some(({ mirror }) => mirror?.promotion !== undefined);
+  withPromotions.set(topics, found);
+  return found;
 }

@@ -10,6 +10,7 @@
  */
 
 import { assert, must } from '../base/assert.ts';
+import { hex } from '../base/bytes.ts';
 
 /** A record as it is stored in an entry. */
 export interface RawRecord {
@@ -110,7 +111,8 @@ export class ByteWriter {
 
   uuid(hex: string): this {
     assert(hex.length === 32, 'a UUID is 32 hex digits', hex);
-    return this.bytes(Uint8Array.fromHex(hex));
+    for (let i = 0; i < 32; i += 2) this.u8(Number.parseInt(hex.slice(i, i + 2), 16));
+    return this;
   }
 
   /** Writes a map in key order, so that equal maps encode to equal bytes. */
@@ -196,7 +198,7 @@ export class ByteReader {
   }
 
   uuid(): string {
-    return this.bytes(16).toHex();
+    return hex(this.bytes(16));
   }
 
   strings(): Map<string, string> {

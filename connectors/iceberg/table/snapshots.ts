@@ -182,7 +182,8 @@ class ManifestRewrite {
 
   async #add(entry: ManifestEntry): Promise<void> {
     const key = `${entry.file.specId} ${entry.file.content === CONTENT.data}`;
-    const entries = this.#open.getOrInsert(key, []);
+    const entries = this.#open.get(key) ?? [];
+    this.#open.set(key, entries);
     entries.push(entry);
     if (entries.length < MANIFEST_ENTRIES) return;
     this.#open.delete(key);

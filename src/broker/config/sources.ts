@@ -170,7 +170,8 @@ function readOthers(layers: readonly ConfigLayer[], isGiven: (key: string) => bo
 }
 
 function append(groups: Map<string, string[]>, explanation: string, name: string): void {
-  const names = groups.getOrInsert(explanation, []);
+  const names = groups.get(explanation) ?? [];
+  groups.set(explanation, names);
   if (!names.includes(name)) names.push(name);
 }
 

@@ -84,7 +84,10 @@ function registeredIn(responses: ReadonlyMap<string, Answer>, clusterId: Cluster
   return [...responses.values()].flatMap(({ cluster, registered }) => (cluster?.clusterId === clusterId ? (registered ?? []) : []));
 }
 
-/** Whether another process reports the same directory. */
+/**
+ * Whether another process reports the same directory. A process of an older release reports no incarnation, so it always counts as another
+ * process.
+ */
 function isOtherProcess(response: Answer, { brokerId, directoryId, clusterId, incarnation }: DirectoryIdentity): boolean {
   const isSameDirectory =
     response.brokerId === brokerId && response.directoryId === directoryId && response.cluster?.clusterId === clusterId;

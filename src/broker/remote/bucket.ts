@@ -244,7 +244,9 @@ export class Buckets {
   /** Returns the bucket with this URL. An empty `origin` means this cluster's own bucket. */
   at(origin: string): Bucket {
     if (origin === '') return this.own;
-    return this.#byUrl.getOrInsertComputed(origin, () => new Bucket(origin, this.#options, this.traffic, this.damaged));
+    const bucket = this.#byUrl.get(origin) ?? new Bucket(origin, this.#options, this.traffic, this.damaged);
+    this.#byUrl.set(origin, bucket);
+    return bucket;
   }
 
   async close(): Promise<void> {

@@ -47,7 +47,8 @@ export function bundledCommand(
 /** Returns `runLoaded` of main.ts from the command's bundle, or undefined if there is no bundle. */
 export async function loadBundle(argv: readonly string[]): Promise<Run | undefined> {
   const command = bundledCommand(argv, process);
-  if (command === undefined) return undefined;
+  // Bundled code calls `require` on ES modules, which Node supports since 22.12.
+  if (command === undefined || !process.features.require_module) return undefined;
   const cache = cacheDirectory();
   const children = OF_CHILDREN[command];
   const [archive, ofChildren] = await Promise.all([obtain(command, cache), children && obtain(children, cache)]);

@@ -1,4 +1,5 @@
 import { create } from '@bufbuild/protobuf';
+import { hex } from '../../base/bytes.ts';
 import { compareGroupNames } from '../../base/group-name.ts';
 import { type TopicId, topicIdToBytes } from '../../base/ids.ts';
 import {
@@ -197,7 +198,7 @@ export class GroupAdmin {
     });
     const call = this.#read('groups.stableOffsets', options, callReads);
     const { offsets } = await this.#coordinator(group).call(Groups.method.fetchOffsets, request, ({ error }) => error, call);
-    const found = new Map(offsets.map(({ topicId, partition, offset }) => [`${topicId.toHex()}-${partition}`, Number(offset)]));
+    const found = new Map(offsets.map(({ topicId, partition, offset }) => [`${hex(topicId)}-${partition}`, Number(offset)]));
     return chosen.map(({ topicId, partition }) => found.get(`${topicId}-${partition}`));
   }
 
@@ -271,7 +272,7 @@ function offsetOf({ topic, topicId, partition, offset, metadata, acknowledged, c
     topic,
     partition,
     metadata,
-    topicId: topicId.toHex(),
+    topicId: hex(topicId),
     offset: Number(offset),
     acknowledged: acknowledged.map(({ first, last }) => ({ first: Number(first), last: Number(last) })),
     committedAt: Number(committedAtMs),

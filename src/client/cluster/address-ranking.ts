@@ -60,7 +60,7 @@ export class AddressRanking {
   }
 
   markUnresponsive(address: string): void {
-    this.#unresponsive.getOrInsert(address, false);
+    if (!this.#unresponsive.has(address)) this.#unresponsive.set(address, false);
   }
 
   isForeign(address: string): boolean {

@@ -5,6 +5,7 @@
  */
 
 import { create } from '@bufbuild/protobuf';
+import { hex } from '../../base/bytes.ts';
 import { forgetOldest } from '../../base/cache.ts';
 import { commandLine } from '../../base/command-line.ts';
 import type { Environment } from '../../base/environment.ts';
@@ -88,6 +89,8 @@ export interface TopicState {
 }
 
 export class MetadataCache {
+  /** Whether a broker has reported that the cluster's feature level supports job ids. */
+  hasJobIds = false;
   readonly #environment: Environment;
   readonly #channels: Channels;
   readonly #bootstrap: readonly string[];
@@ -435,6 +438,7 @@ export class MetadataCache {
       if (address === '') this.#brokers.delete(brokerId);
       else this.#brokers.set(brokerId, address);
     }
+    this.hasJobIds ||= response.hasJobIds;
     const { metadataIndex } = response;
     const answered = new Set<string>();
     for (const topic of response.topics) {
@@ -458,7 +462,7 @@ export class MetadataCache {
    */
   #cacheTopic(topic: TopicMetadata, index: bigint): boolean {
     const { name } = topic;
-    const id = topic.topicId.toHex();
+    const id = hex(topic.topicId);
     const nowMs = this.#environment.monotonicMs();
     const known = this.#topics.get(name);
     const seen = this.#seen.get(name);
@@ -499,7 +503,7 @@ export { NO_TOPIC };
  * remove partitions.
  */
 function merge(known: TopicState | undefined, response: TopicMetadata, nowMs: number): TopicState {
-  const id = response.topicId.toHex();
+  const id = hex(response.topicId);
   const partitions: PartitionState[] = known?.id === id ? [...known.partitions] : [];
   for (const { partition, leader, leaderEpoch, replicas } of response.partitions) {
     const before = partitions[partition];

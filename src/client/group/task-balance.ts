@@ -86,5 +86,7 @@ function countOf({ families }: MemberLoad, family: string): number {
 }
 
 function add(families: Map<string, string[]>, family: string, task: string): void {
-  families.getOrInsert(family, []).push(task);
+  const own = families.get(family);
+  if (own === undefined) families.set(family, [task]);
+  else own.push(task);
 }

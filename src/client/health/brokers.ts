@@ -4,7 +4,8 @@ import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { byMachine, domainsOf, sharedDomainCount } from '../../base/failure-domains.ts';
 import { many } from '../../base/format-value.ts';
 import { UnreachableBrokerError } from '../cluster/reachability.ts';
-import { finding, type HealthFinding, isOrAre, Tally } from './findings.ts';
+import { type Finding, finding, isOrAre, Tally } from './findings.ts';
+import type { BrokerReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
 /** A disk counts as filling up when its free space is less than this multiple of the watermark, below which the broker rejects records. */
@@ -20,7 +21,7 @@ const CLOCKS_AGREE_MS = 60_000;
  */
 const WORTH_THREE_CONTROLLERS = 3;
 
-export function brokerFindings(view: HealthView): HealthFinding[] {
+export function brokerFindings(view: HealthView): Finding[] {
   return [
     ...unresponsiveFindings(view),
     ...wrongAddressFindings(view),
@@ -35,8 +36,8 @@ export function brokerFindings(view: HealthView): HealthFinding[] {
   ];
 }
 
-function controllerFindings({ reports, report }: HealthView): HealthFinding[] {
-  const findings: HealthFinding[] = [];
+function controllerFindings({ reports, report }: HealthView): Finding[] {
+  const findings: Finding[] = [];
   const reported = [...reports.values()];
   const controllers = reported.find((report) => report.controllers.length > 0)?.controllers ?? [];
   const { length: count } = controllers;
@@ -68,11 +69,11 @@ function subject({ count, named }: Tally, singular: string, plural: string): str
   return count === 1 ? `Broker ${named[0]} ${singular}` : `Brokers ${named.join(', ')}${count > named.length ? ', …' : ''} ${plural}`;
 }
 
-function unresponsiveFindings(view: HealthView): HealthFinding[] {
+function unresponsiveFindings(view: HealthView): Finding[] {
   const down = new Tally();
   const unreachable = new Tally();
   const reasons: string[] = [];
-  for (const { brokerId, alive, report: reported } of view.report.brokers) {
+  for (const { brokerId, alive, told: reported } of view.report.brokers) {
     if (!(reported instanceof FlotillaError) || (alive && reported instanceof UnreachableBrokerError)) continue;
     (alive ? unreachable : down).add(() => String(brokerId));
     if (alive) reasons.push(sentenceOf(reported));
@@ -95,10 +96,10 @@ function unresponsiveFindings(view: HealthView): HealthFinding[] {
 }
 
 /** Reports live brokers whose advertised address cannot be reached. The kind is `broker-unreachable` too, but the advice differs. */
-function wrongAddressFindings({ report }: HealthView): HealthFinding[] {
+function wrongAddressFindings({ report }: HealthView): Finding[] {
   const tally = new Tally();
   const errors: UnreachableBrokerError[] = [];
-  for (const { brokerId, alive, report: reported } of report.brokers) {
+  for (const { brokerId, alive, told: reported } of report.brokers) {
     if (!alive || !(reported instanceof UnreachableBrokerError)) continue;
     tally.add(() => String(brokerId));
     errors.push(reported);
@@ -113,7 +114,7 @@ function wrongAddressFindings({ report }: HealthView): HealthFinding[] {
 /** Returns a sentence on whether other brokers can take over the replicas of those that are down, or '' if there are no such replicas. */
 function rebuildAdvice({ report, reports, dataBrokers, mostReplicas, replicas, balancer }: HealthView, down: number): string {
   const affected = report.brokers.some(
-    ({ brokerId, report: reported }) => reported instanceof FlotillaError && (replicas.get(brokerId) ?? 0) > 0,
+    ({ brokerId, told: reported }) => reported instanceof FlotillaError && (replicas.get(brokerId) ?? 0) > 0,
   );
   if (!affected) return '';
   const lacking = mostReplicas - byMachine(dataBrokers.filter(({ brokerId }) => reports.has(brokerId))).length;
@@ -128,10 +129,10 @@ function rebuildAdvice({ report, reports, dataBrokers, mostReplicas, replicas, b
 }
 
 /** Findings about brokers that respond but are not ready, draining or decommissioning. */
-function brokerStateFindings(view: HealthView): HealthFinding[] {
+function brokerStateFindings(view: HealthView): Finding[] {
   const notReady = new Tally();
   const reasons: string[] = [];
-  const leaving: HealthFinding[] = [];
+  const leaving: Finding[] = [];
   for (const [brokerId, { notReady: reason }] of view.reports) {
     const state = view.stateOf(brokerId);
     if (state !== 'active') {
@@ -154,7 +155,7 @@ function brokerStateFindings(view: HealthView): HealthFinding[] {
   return [...finding('broker-not-ready', 'degraded', notReady, message, remedy), ...leaving];
 }
 
-function diskFindings({ reports }: HealthView): HealthFinding[] {
+function diskFindings({ reports }: HealthView): Finding[] {
   const full = new Tally();
   const filling = new Tally();
   for (const [brokerId, { disk }] of reports) {
@@ -197,11 +198,13 @@ const limitTexts: Readonly<Record<string, { readonly cause: string; readonly rem
 };
 
 /** Reports brokers that apply backpressure to clients. It is a notice, because such a broker loses nothing and serves all that it can. */
-function overloadFindings({ reports }: HealthView): HealthFinding[] {
+function overloadFindings({ reports }: HealthView): Finding[] {
   const tallies = new Map<string, Tally>();
   for (const [brokerId, { limitedBy }] of reports) {
     if (limitedBy === undefined) continue;
-    tallies.getOrInsertComputed(limitedBy, () => new Tally()).add(() => String(brokerId));
+    const tally = tallies.get(limitedBy) ?? new Tally();
+    tallies.set(limitedBy, tally);
+    tally.add(() => String(brokerId));
   }
   return [...tallies].flatMap(([limit, tally]) => {
     const { cause, remedy } = limitTexts[limit] ?? { cause: `of the limit "${limit}"`, remedy: 'Reduce the load, or add brokers.' };
@@ -216,9 +219,9 @@ function overloadFindings({ reports }: HealthView): HealthFinding[] {
 }
 
 /** Reports brokers with a wrong clock, which is one that most of the other clocks, including this client's, disagree with. */
-function clockFindings({ reports }: HealthView): HealthFinding[] {
+function clockFindings({ reports }: HealthView): Finding[] {
   const wrong = new Tally();
-  const reported = Array.from(reports, ([brokerId, { clockAheadMs }]) => ({ brokerId, clockAheadMs }));
+  const reported = [...reports].flatMap(([brokerId, { clockAheadMs }]) => (clockAheadMs === undefined ? [] : [{ brokerId, clockAheadMs }]));
   const clocks = [0, ...reported.map(({ clockAheadMs }) => clockAheadMs)];
   for (const { brokerId, clockAheadMs } of reported) {
     const agree = clocks.filter((other) => Math.abs(other - clockAheadMs) <= CLOCKS_AGREE_MS).length - 1;
@@ -232,7 +235,7 @@ function clockFindings({ reports }: HealthView): HealthFinding[] {
  * Reports brokers with uneven numbers of replicas. Only brokers on equally sized machines in equally sized racks are compared, because a
  * machine holds one replica of a partition however many brokers it runs, and a small rack holds as many as a large one.
  */
-function balanceFindings(view: HealthView): HealthFinding[] {
+function balanceFindings(view: HealthView): Finding[] {
   // Report nothing if the balancer may move every partition. It evens out the counts itself, as far as racks and disks allow.
   const { balancer } = view;
   if (balancer?.protects && balancer.mode === 'full' && balancer.pinnedPartitions === 0) return [];
@@ -242,12 +245,12 @@ function balanceFindings(view: HealthView): HealthFinding[] {
   for (const broker of active) {
     const domains = domainsOf(broker);
     const sizes = `${sharedDomainCount('rack', domains, all)} ${sharedDomainCount('machine', domains, all)}`;
-    idsBySizes.getOrInsert(sizes, []).push(broker.brokerId);
+    idsBySizes.set(sizes, [...(idsBySizes.get(sizes) ?? []), broker.brokerId]);
   }
   return [...idsBySizes.values()].flatMap((ids) => unevenFindings(view, ids));
 }
 
-function unevenFindings(view: HealthView, ids: readonly number[]): HealthFinding[] {
+function unevenFindings(view: HealthView, ids: readonly number[]): Finding[] {
   const counts = ids.map((brokerId) => view.replicas.get(brokerId) ?? 0);
   const mean = counts.reduce((sum, count) => sum + count, 0) / Math.max(1, counts.length);
   const uneven = new Tally();
@@ -265,12 +268,12 @@ function unevenFindings(view: HealthView, ids: readonly number[]): HealthFinding
   );
 }
 
-function versionFindings(view: HealthView): HealthFinding[] {
+function versionFindings(view: HealthView): Finding[] {
   const reports = [...view.reports];
-  const findings: HealthFinding[] = [];
+  const findings: Finding[] = [];
   const releases = new Set(reports.map(([, { release }]) => release));
   if (releases.size > 1) {
-    const named = reports.map(([brokerId, { release }]) => `broker ${brokerId}: ${release}`);
+    const named = reports.map(([brokerId, { release = 'an older release' }]) => `broker ${brokerId}: ${release}`);
     const message = `The brokers run ${releases.size} different releases.`;
     findings.push({
       kind: 'releases-differ',
@@ -282,8 +285,8 @@ function versionFindings(view: HealthView): HealthFinding[] {
     });
   }
   const { featureLevel } = view;
-  const least = Math.min(...reports.map(([, { features }]) => features.max));
-  if (featureLevel !== undefined && least > featureLevel && reports.length === view.report.brokers.length) {
+  const least = leastMaximum(reports.map(([, report]) => report));
+  if (featureLevel !== undefined && least !== undefined && least > featureLevel && reports.length === view.report.brokers.length) {
     const message = `The cluster is at feature level ${featureLevel}, but all brokers support level ${least}.`;
     const remedy = 'Run `flotilla feature upgrade` to finalize it. After that you cannot go back to the older release.';
     findings.push({ kind: 'feature-level', severity: 'notice', message, remedy, count: 1, named: [] });
@@ -291,7 +294,13 @@ function versionFindings(view: HealthView): HealthFinding[] {
   return findings;
 }
 
-function scrubFindings({ reports }: HealthView): HealthFinding[] {
+/** Returns the highest level that all brokers support, or undefined if any broker does not report its range. */
+function leastMaximum(reports: readonly BrokerReport[]): number | undefined {
+  const reported = reports.map(({ features }) => features?.max);
+  return reported.includes(undefined) ? undefined : Math.min(...reported.flatMap((max) => max ?? []));
+}
+
+function scrubFindings({ reports }: HealthView): Finding[] {
   const running = new Tally();
   for (const [brokerId, { scrub }] of reports) {
     if (scrub?.running) running.add(() => `broker ${brokerId}: ${scrub.segmentsDone} of ${scrub.segments} segments`);

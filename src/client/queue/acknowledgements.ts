@@ -1,6 +1,7 @@
 /** Buffers a queue worker's acknowledgements until the partition's leader has answered them. */
 
 import type { MessageInitShape } from '@bufbuild/protobuf';
+import { groupBy } from '../../base/lists.ts';
 import { type AcknowledgementSchema, AcknowledgementType } from '../../gen/flotilla/v1/queue_pb.ts';
 
 /** An acknowledgement that no leader has answered for this long is dropped, and reported as not stored. */
@@ -102,7 +103,9 @@ export class Acknowledgements {
       else if (route === undefined || isFull || (taken.get(route)?.length ?? 0) >= MAX_PER_REQUEST) this.#waiting.push(pending);
       else {
         characters += length;
-        taken.getOrInsert(route, []).push(pending);
+        const ofRoute = taken.get(route);
+        if (ofRoute === undefined) taken.set(route, [pending]);
+        else ofRoute.push(pending);
       }
     }
     return taken;
@@ -133,7 +136,7 @@ export function groupAcknowledgements(all: readonly PendingAcknowledgement[]): P
       last = { pending, key: `${lock.partition} ${lock.holder} ${lock.offset < 0} ${keyOfOutcome(outcome)}` };
     return last.key;
   };
-  return [...Map.groupBy(all, keyOf).values()];
+  return [...groupBy(all, keyOf).values()];
 }
 
 function keyOfOutcome({ type, delayMs, deliveryLimit, reason = '', stack = '' }: RecordOutcome): string {

@@ -24,6 +24,9 @@ export interface QueueRecordSource {
   readonly observer: Observer;
 }
 
+/** The default of `share.delivery.count.limit`. A broker of an earlier release does not report the group's limit. */
+const DEFAULT_DELIVERY_LIMIT = 5;
+
 const ACCEPT = { type: 'accept' } as const;
 
 /**
@@ -59,7 +62,7 @@ export class QueueRecord<Key = Uint8Array | null, Value = Uint8Array | null, Nam
 
   /** True if the record becomes a dead letter when this delivery fails. */
   get isLastAttempt(): boolean {
-    return this.attempt >= (this.#lock.maxAttempts ?? this.#lock.deliveryLimit);
+    return this.attempt >= (this.#lock.maxAttempts ?? this.#lock.deliveryLimit ?? DEFAULT_DELIVERY_LIMIT);
   }
 
   /**

@@ -18,7 +18,12 @@ export class SchemaIds {
   readonly #ids = { key: new WeakMap<RegistryLink, Ids>(), value: new WeakMap<RegistryLink, Ids>() };
 
   static of(cluster: Cluster): SchemaIds {
-    return SchemaIds.#ofClients.getOrInsertComputed(cluster, () => new SchemaIds(cluster));
+    let ids = SchemaIds.#ofClients.get(cluster);
+    if (ids === undefined) {
+      ids = new SchemaIds(cluster);
+      SchemaIds.#ofClients.set(cluster, ids);
+    }
+    return ids;
   }
 
   private constructor(cluster: Cluster) {

@@ -210,7 +210,8 @@ export class Grants {
   async #scanAll(signal: AbortSignal): Promise<void> {
     const scans = this.#unchecked().map(([connector, definition]) => {
       const key = `${definition.revision} ${connector}`;
-      const scan = this.#scans.getOrInsertComputed(key, () => this.#scan(connector, definition));
+      const scan = this.#scans.get(key) ?? this.#scan(connector, definition);
+      this.#scans.set(key, scan);
       return scan.catch((error: unknown) => {
         this.#scans.delete(key);
         throw error;

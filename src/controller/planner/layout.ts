@@ -235,7 +235,9 @@ export class SharedDisks {
   stateOf(usage: DiskUsage | undefined): DiskState | undefined {
     if (usage === undefined) return undefined;
     const { diskId, capacityBytes, usedBytes, freeBytes } = usage;
-    return this.#byId.getOrInsertComputed(diskId, () => ({ capacityBytes, usedBytes, freeBytes }));
+    const disk = this.#byId.get(diskId) ?? { capacityBytes, usedBytes, freeBytes };
+    this.#byId.set(diskId, disk);
+    return disk;
   }
 }
 

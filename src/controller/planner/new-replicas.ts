@@ -116,7 +116,8 @@ function buildCandidates(brokers: readonly PlacementBroker[]): Candidate[] {
     const onMachine: BrokerGroup = { brokers: [], load: 0 };
     for (const broker of siblings) {
       const { rack, machine } = domainsOf(broker);
-      const inRack = racks.getOrInsertComputed(rack, () => ({ brokers: [], load: 0 }));
+      const inRack = racks.get(rack) ?? { brokers: [], load: 0 };
+      racks.set(rack, inRack);
       const candidate: Candidate = {
         brokerId: broker.brokerId,
         rack,

@@ -43,7 +43,9 @@ function* repairsByRank(layout: Layout): Sliced<[LayoutPartition, Repair][]> {
     const { repair } = partition.input;
     if (layout.effort.spend(repair === undefined ? 1 : CANDIDATE_EFFORT)) yield;
     if (repair === undefined) continue;
-    byRank.getOrInsert(repair.rank, []).push([partition, repair]);
+    const group = byRank.get(repair.rank) ?? [];
+    group.push([partition, repair]);
+    byRank.set(repair.rank, group);
   }
   const groups = [...byRank].sort(([a], [b]) => a - b);
   return groups.flatMap(([, group]) => group);

@@ -143,6 +143,8 @@ export class GroupActivities {
   }
 
   #historyOf(groupId: string): GroupHistory {
-    return this.#histories.getOrInsertComputed(groupId, () => new GroupHistory());
+    const history = this.#histories.get(groupId) ?? new GroupHistory();
+    this.#histories.set(groupId, history);
+    return history;
   }
 }

@@ -76,10 +76,11 @@ export class MarkerWriter {
    * check again.
    */
   wait(transactionalId: string): Promise<void> {
-    const wait = this.#waits.getOrInsertComputed(transactionalId, () => ({
-      ...Promise.withResolvers<void>(),
-      timer: this.#scheduler.after(WAIT_SLICE_MS, () => this.#wake(transactionalId)),
-    }));
+    let wait = this.#waits.get(transactionalId);
+    if (wait === undefined) {
+      wait = { ...Promise.withResolvers<void>(), timer: this.#scheduler.after(WAIT_SLICE_MS, () => this.#wake(transactionalId)) };
+      this.#waits.set(transactionalId, wait);
+    }
     return wait.promise;
   }
 

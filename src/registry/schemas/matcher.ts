@@ -2,6 +2,7 @@
  * Finds the version that has a schema, regardless of how its text is formatted. Another registry may have stored it in a different
  * canonical form.
  */
+import { hex } from '../../base/bytes.ts';
 import { Refusal } from '../errors.ts';
 import type { RegistryState, Version } from '../log/state.ts';
 import { qualified } from '../names.ts';
@@ -59,7 +60,8 @@ export class Matcher {
   }
 
   async #storedDigest(state: RegistryState, version: Version, form: Form, isInlined: boolean): Promise<string> {
-    const digests = this.#digests.getOrInsertComputed(version, () => new Map<string, string>());
+    const digests = this.#digests.get(version) ?? new Map<string, string>();
+    this.#digests.set(version, digests);
     const key = `${form} ${isInlined}`;
     const known = digests.get(key);
     if (known !== undefined) return known;
@@ -77,7 +79,7 @@ export class Matcher {
   }
 
   #digestOf(text: string): string {
-    return this.#md5(encoder.encode(text)).toHex();
+    return hex(this.#md5(encoder.encode(text)));
   }
 }
 

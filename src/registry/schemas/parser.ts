@@ -111,7 +111,9 @@ export class Parser {
   }
 
   #serialOf(content: Content): number {
-    return this.#serials.getOrInsertComputed(content, () => ++this.#lastSerial);
+    const serial = this.#serials.get(content) ?? ++this.#lastSerial;
+    this.#serials.set(content, serial);
+    return serial;
   }
 }
 

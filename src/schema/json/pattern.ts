@@ -35,7 +35,9 @@ export class Patterns {
   }
 
   of(source: string): Pattern {
-    return this.#bySource.getOrInsertComputed(source, () => new Pattern(source, this.#budget, this.#re2()));
+    const pattern = this.#bySource.get(source) ?? new Pattern(source, this.#budget, this.#re2());
+    this.#bySource.set(source, pattern);
+    return pattern;
   }
 
   /** Describes the first pattern that cannot run, if there is one. */

@@ -88,7 +88,9 @@ class Comparison {
 
   #pair(reader: DescMessage, writer: DescMessage, path: string): MessagePair {
     const key = `${reader.typeName} ${writer.typeName}`;
-    return this.#pairs.getOrInsertComputed(key, () => ({ reader, writer, path, uses: [] }));
+    const pair = this.#pairs.get(key) ?? { reader, writer, path, uses: [] };
+    this.#pairs.set(key, pair);
+    return pair;
   }
 
   #messages(pair: MessagePair): void {

@@ -48,7 +48,9 @@ export class ProtobufSchema implements ParsedSchema {
   }
 
   #text(style: Style | 'serialized'): string {
-    return this.#texts.getOrInsertComputed(style, () => (style === 'serialized' ? this.#serialize() : this.#print(style)));
+    const text = this.#texts.get(style) ?? (style === 'serialized' ? this.#serialize() : this.#print(style));
+    this.#texts.set(style, text);
+    return text;
   }
 
   #serialize(): string {

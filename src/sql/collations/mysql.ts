@@ -31,7 +31,9 @@ const built = new Map<RegExp, TextRules>();
 export function mysqlCollation(name: string): TextRules | undefined {
   const [names, build] = COLLATIONS.find(([each]) => each.test(name)) ?? [];
   if (names === undefined || build === undefined) return undefined;
-  return built.getOrInsertComputed(names, build);
+  const rules = built.get(names) ?? build();
+  built.set(names, rules);
+  return rules;
 }
 
 /** Returns the text without the spaces at its end. */

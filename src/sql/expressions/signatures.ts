@@ -27,7 +27,9 @@ const parsed = new Map<string, Signature>();
 
 /** Parses a signature, and caches the result. @throws InvariantError if the text is malformed. */
 export function parseSignature(text: string): Signature {
-  return parsed.getOrInsertComputed(text, () => new SignatureReader(text).whole());
+  const signature = parsed.get(text) ?? new SignatureReader(text).whole();
+  parsed.set(text, signature);
+  return signature;
 }
 
 /** Returns a pattern for each argument, or undefined if the signature does not take that many. */

@@ -52,7 +52,6 @@ export async function prepareView(statement: CreateView, given: StatementContext
     version: PLAN_VERSION,
     rules: 2,
     jsonKeyOrder: 'C',
-    mergesZeros: true,
     dialect: 'postgresql',
     root,
     view,

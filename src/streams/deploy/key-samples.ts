@@ -116,8 +116,7 @@ export async function sampleKeys(
     await using consumer = client.consumer({ ...reading, until: 'end', creditBytes: CREDIT_BYTES, skipUnreadable: true });
     let left = KEYS_PER_PARTITION;
     for await (const { key } of consumer) {
-      const placed = placedKeyOf(input, key);
-      if (placed !== undefined) keys.push({ key: copyOf(placed), partition });
+      if (key !== null) keys.push({ key: copyOf(placedKeyOf(input, key)), partition });
       if (--left === 0) break;
     }
   });

@@ -71,7 +71,9 @@ export class TopicKeys {
 
   /** Returns the key format for a serde. The same serde always gives the same object. */
   of(serde: Serde<unknown, never>): KeyFormat {
-    return this.#formats.getOrInsertComputed(serde, () => (isJsonSerde(serde) ? this.#jsonKeys(serdeKeys(serde)) : serdeKeys(serde)));
+    const format = this.#formats.get(serde) ?? (isJsonSerde(serde) ? this.#jsonKeys(serdeKeys(serde)) : serdeKeys(serde));
+    this.#formats.set(serde, format);
+    return format;
   }
 
   /**

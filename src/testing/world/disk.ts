@@ -141,7 +141,8 @@ export class SimDisk implements Disk {
     const copies = new Map<Inode, Inode>();
     for (const [path, inode] of names.entries()) {
       if (!names.reaches(path)) continue;
-      const copy = copies.getOrInsertComputed(inode, () => copyOf(inode, path));
+      const copy = copies.get(inode) ?? copyOf(inode, path);
+      copies.set(inode, copy);
       this.#names.set(path, copy);
     }
     this.#durableNames = new Names(this.#names.entries());

@@ -230,7 +230,9 @@ export class SimStores {
   }
 
   at(url: string): SimObjectStore {
-    return this.#byUrl.getOrInsertComputed(url, () => new SimObjectStore(url, this.#random.fork()));
+    const store = this.#byUrl.get(url) ?? new SimObjectStore(url, this.#random.fork());
+    this.#byUrl.set(url, store);
+    return store;
   }
 }
 

@@ -75,7 +75,8 @@ class ReaderCompiler {
 
   /** Compiles a record's reader. Its fields are compiled on first use, so that recursive types do not recurse for ever. */
   #record(reader: RecordType, writer: RecordType): ReadAvroValue {
-    const byWriter = this.#records.getOrInsertComputed(reader, () => new Map<RecordType, ReadAvroValue>());
+    const byWriter = this.#records.get(reader) ?? new Map<RecordType, ReadAvroValue>();
+    this.#records.set(reader, byWriter);
     let fields: ReadAvroValue | undefined;
     const count = writer.fields.size;
     const read: ReadAvroValue =

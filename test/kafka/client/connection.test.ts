@@ -5,7 +5,6 @@ import { fetch } from '../../../src/kafka/api/fetch.ts';
 import { linkCall } from '../../../src/kafka/api/link-call.ts';
 import { listOffsets } from '../../../src/kafka/api/list-offsets.ts';
 import { metadata } from '../../../src/kafka/api/metadata.ts';
-import { MIN_FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { failure, KAFKA_2_1, MockBroker, NEVER, TOPIC_ID } from './mock-broker.ts';
 
 const ORDERS = [0, 1].map((partition) => ({ topic: 'orders', topicId: TOPIC_ID, partition, leaderEpoch: 5 }));
@@ -53,19 +52,23 @@ describe('versions', () => {
     expect(mock.openConnections).toBe(0);
   });
 
-  test('a Flotilla that is more than one release behind is refused until it is upgraded', async () => {
+  test('a Flotilla answers calls once its level has risen, on the same connection', async () => {
     const mock = new MockBroker();
-    mock.flotillaLevel = MIN_FEATURE_LEVEL - 1;
+    mock.flotillaLevel = 15;
     mock.on(linkCall, ({ call }) => ({ errorCode: 0, errorMessage: null, answer: call.toReversed() }));
-    const call = async () => mock.settle((await mock.open()).call(undefined, Uint8Array.of(1, 2), NEVER));
-    await expect(call()).rejects.toMatchObject(failure(/a link needs level \d+\. Upgrade it/));
-    mock.flotillaLevel = MIN_FEATURE_LEVEL;
+    const source = await mock.open();
+    const call = () => mock.settle(source.call(1, Uint8Array.of(1, 2), NEVER));
+    expect((await mock.settle(source.metadata(NEVER))).isFlotilla).toBe(false);
+    await expect(call()).rejects.toMatchObject(failure(/finish its upgrade/));
+    mock.flotillaLevel = 16;
+    expect((await mock.settle(source.metadata(NEVER))).isFlotilla).toBe(true);
     expect([...(await call())]).toEqual([2, 1]);
+    expect(mock.openConnections).toBe(1);
   });
 
   test("a Flotilla behind a proxy that hides its topics' ids counts as Kafka", async () => {
     const mock = new MockBroker();
-    mock.flotillaLevel = MIN_FEATURE_LEVEL;
+    mock.flotillaLevel = 16;
     mock.highest = new Map([...mock.highest, [metadata.key, 8]]);
     expect(await metadataOf(mock)).toMatchObject({ isFlotilla: false });
   });
@@ -170,7 +173,7 @@ describe('time', () => {
     [1 << 10, false],
   ])('a response that comes in pieces of %i bytes each second gets through: %s', async (size, arrives) => {
     const mock = new MockBroker();
-    mock.flotillaLevel = MIN_FEATURE_LEVEL;
+    mock.flotillaLevel = 16;
     mock.on(linkCall, () => ({ errorCode: 0, errorMessage: null, answer: new Uint8Array(1 << 20) }));
     mock.delayMs = 1_000;
     mock.tamper = (bytes) => Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) => bytes.subarray(at * size, (at + 1) * size));

@@ -80,7 +80,7 @@ test('each beat sends a heartbeat, which carries the newest message of each grou
     loopFresh: true,
     hasRoom: true,
     wake: false,
-    heardSeq: 0,
+    numbersFrames: true,
     quiesced: { count: 2, hash: 5 },
     messages: [],
   });

@@ -9,6 +9,7 @@
  *   callee = HMAC(secret, "callee", request, challenge)   The request names the callee, so it cannot be relayed to another broker.
  *   caller = HMAC(secret, "caller", challenge)            No other process accepts it.
  */
+import { toBase64 } from '../../../base/base64.ts';
 import type { Cryptography } from '../../../base/cryptography.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { BrokerId } from '../../../base/ids.ts';
@@ -103,7 +104,7 @@ export class BrokerProof {
   }
 
   #sign(secret: Secret, role: 'hello' | 'callee' | 'caller', ...parts: readonly string[]): string {
-    return this.#cryptography.hmac('sha256', secret.reveal(), JSON.stringify([role, ...parts])).toBase64();
+    return toBase64(this.#cryptography.hmac('sha256', secret.reveal(), JSON.stringify([role, ...parts])));
   }
 
   #isAmong(text: string, others: readonly string[]): boolean {
@@ -112,6 +113,6 @@ export class BrokerProof {
   }
 
   #random(): string {
-    return this.#cryptography.randomBytes(RANDOM_BYTES).toBase64();
+    return toBase64(this.#cryptography.randomBytes(RANDOM_BYTES));
   }
 }

@@ -1,4 +1,5 @@
 /** Checks passwords against the users in the metadata, those of `sasl.jaas.config`, and delegation tokens. */
+import { toBase64 } from '../../../base/base64.ts';
 import type { Cryptography } from '../../../base/cryptography.ts';
 import type { BrokerId } from '../../../base/ids.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
@@ -103,7 +104,7 @@ export class Passwords {
 
   #tokenPassword(tokenId: string): string | undefined {
     const { security, cryptography } = this.#options;
-    return security.tokens && tokenHmac(cryptography, security.tokens.key, tokenId).toBase64();
+    return security.tokens && toBase64(tokenHmac(cryptography, security.tokens.key, tokenId));
   }
 
   /** Compares hashes, so that the timing does not reveal the length of the correct password. */

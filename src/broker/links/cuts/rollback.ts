@@ -33,7 +33,7 @@ export async function findRollbacks(partition: Partition, cut: PartitionCut, end
     const { batches, nextOffset } = await readTransactionalBatches(partition, offset, endOffset);
     for (const { producerId, baseOffset, marker } of batches) {
       if (marker === undefined) {
-        openFrom.getOrInsert(producerId, baseOffset);
+        if (!openFrom.has(producerId)) openFrom.set(producerId, baseOffset);
         continue;
       }
       const isBeyond = marker.outcome === 'commit' && baseOffset >= cut.endOffset;

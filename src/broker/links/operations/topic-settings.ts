@@ -133,7 +133,9 @@ class NotedSettings {
   readonly #topics = new Map<string, string[]>();
 
   add(setting: string, topic: string): void {
-    this.#topics.getOrInsert(setting, []).push(topic);
+    const topics = this.#topics.get(setting) ?? [];
+    topics.push(topic);
+    this.#topics.set(setting, topics);
   }
 
   named(): string[] {

@@ -84,7 +84,9 @@ export class VerifyHost {
   #rateOf(name: string): ByteRateLimiter {
     const ofPuller = this.#mirrors.pullerOf(name)?.rate;
     if (ofPuller !== undefined) return ofPuller;
-    return this.#rates.getOrInsertComputed(name, () => new ByteRateLimiter(() => this.#evenShareOf(name)));
+    const rate = this.#rates.get(name) ?? new ByteRateLimiter(() => this.#evenShareOf(name));
+    this.#rates.set(name, rate);
+    return rate;
   }
 
   #evenShareOf(name: string): number {

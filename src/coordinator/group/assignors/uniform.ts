@@ -27,7 +27,9 @@ class MemberAssignment {
   }
 
   add(key: PartitionKey): void {
-    this.held.getOrInsert(topicOf(key), []).push(key);
+    const held = this.held.get(topicOf(key));
+    if (held === undefined) this.held.set(topicOf(key), [key]);
+    else held.push(key);
     this.size++;
   }
 

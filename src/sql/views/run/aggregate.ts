@@ -16,7 +16,6 @@ import { digestOf, groupIdOf, type KeyedChange, type RowCodec } from './changes.
 import { taskOf } from './exchange.ts';
 import { Multisets } from './multisets.ts';
 import { type OperatorContext, unknownRowError, type ViewOperator } from './operator.ts';
-import type { Output } from './output.ts';
 
 /** A group's keys, the number of its input rows, and then the state of each aggregate. */
 export type Group = [keys: Row, rows: number, ...states: unknown[]];
@@ -41,7 +40,7 @@ export interface GroupTable {
   replaceRow?(id: string, row: Row | undefined): void;
 }
 
-/** A group that has changed since the last flush. `passedOn` is the row that it had then, if any. */
+/** A group that has changed since the last flush. `passedOn` is the row that later steps have for it, if any. */
 interface ChangedGroup {
   readonly group: Group;
   readonly passedOn: Row | undefined;
@@ -49,7 +48,6 @@ interface ChangedGroup {
 
 export class Aggregate implements ViewOperator<readonly KeyedChange[]> {
   readonly #context: OperatorContext;
-  readonly #output: Output;
   readonly #codec: RowCodec;
   readonly #keysOf: (row: Row) => Row;
   readonly #rowOf: (group: Group) => Row;
@@ -63,11 +61,10 @@ export class Aggregate implements ViewOperator<readonly KeyedChange[]> {
   /** 1 once the permanent groups exist. */
   readonly #isStarted: Counter;
 
-  constructor(context: OperatorContext, output: Output, step: AggregateStep, codec: RowCodec, partitions: number, groups?: GroupTable) {
+  constructor(context: OperatorContext, step: AggregateStep, codec: RowCodec, partitions: number, groups?: GroupTable) {
     const { store, runtime } = context;
     const { keys } = step.exchange;
     this.#context = context;
-    this.#output = output;
     this.#codec = codec;
     this.#keysOf = compileRow(keys, runtime);
     this.#rowOf = compileGroupRow(step, runtime);
@@ -114,15 +111,16 @@ export class Aggregate implements ViewOperator<readonly KeyedChange[]> {
       const exists = group[1] > 0 || this.#permanent.has(id);
       const row = exists ? this.#settle(id, group) : undefined;
       if (!exists) this.#groups.set(id, undefined);
-      if (this.#groups.replaceRow === undefined) this.#passOn(id, passedOn, row);
+      if (this.#groups.replaceRow === undefined) this.#passOn(passedOn, row);
       else this.#groups.replaceRow(id, row);
     }
     this.#changed.clear();
   }
 
-  #passOn(id: string, oldRow: Row | undefined, newRow: Row | undefined): void {
+  #passOn(oldRow: Row | undefined, newRow: Row | undefined): void {
     if (oldRow !== undefined && newRow !== undefined && isSameRow(newRow, oldRow)) return;
-    this.#output.replace(id, oldRow ?? null, newRow ?? null);
+    if (oldRow !== undefined) this.#context.emit(oldRow, -1);
+    if (newRow !== undefined) this.#context.emit(newRow, 1);
   }
 
   #beginChange(id: string, keys: Row): ChangedGroup {
