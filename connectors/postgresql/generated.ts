@@ -57,7 +57,7 @@ export class GeneratedColumns {
     this.#columns = columns;
   }
 
-  /** Returns undefined if the stream lacks no generated column for which `isWanted` is true. */
+  /** Finds the generated columns that `isWanted` accepts and the stream does not send. Returns undefined if there are none. */
   static async find(sql: Connection, sent: Relation, isWanted: (name: string) => boolean): Promise<GeneratedColumns | undefined> {
     const attributes = await sql.query<Attribute>('read the generated columns of a table', ATTRIBUTES, [sent.oid]);
     const sourceOf = (number: number) => {
@@ -117,7 +117,8 @@ export class GeneratedColumns {
       const query = `SELECT column1, (${value}) FROM (VALUES ${given}) given`;
       for (const [number, text] of await sql.allRows(`compute a column of ${dotted(this.relation)}`, query)) values[Number(number)] = text;
     } catch (error) {
-      // The expression can fail for a row from before the column was added, and a virtual column's for any row.
+      // Leave the values unknown, so that they are read from the table. The server has never evaluated this expression for a change from
+      // before the column was added, nor for any write to a virtual column, so it may fail here.
       if (!(error instanceof ConnectorError)) throw error;
     }
     return values;

@@ -35,7 +35,7 @@ export class Relations {
   readonly #known = new Map<number, KnownTable>();
   /** By the OID of each table whose changes lack generated columns. */
   readonly #generated = new Map<number, GeneratedColumns>();
-  /** The changes that have got those columns. */
+  /** The changes to which the missing generated columns have already been added. */
   readonly #completed = new WeakSet<Message>();
   /** The rows that were read for updates which have yet to be prepared. */
   readonly #readAhead = new WeakMap<RowChange, Reselected>();

@@ -38,7 +38,7 @@ export class StatementBuilder {
   /** The number of characters in the last statement's values. */
   #length = 0;
 
-  /** `columns` is undefined if the table does not exist, and `lost` unless the rows are upserted into it. */
+  /** `columns` is undefined if the table does not exist. `lost` has the columns to clear, and is given only for upserts. */
   constructor(table: TableName, columns: Columns | undefined, config: SinkConfig, dialect: SinkDialect, lost: LostColumns | undefined) {
     this.#lost = lost;
     this.#table = table;

@@ -11,10 +11,13 @@ import { isMarkOf } from './marks.ts';
 import type { SinkRow } from './rows.ts';
 import type { SinkConfig } from './settings.ts';
 
-/** The columns whose field a row has lost. Rows with the same topic and fields share their `byName`, which is the key here. */
+/**
+ * The columns that a row must clear, because earlier records filled them and it has no field for them. The key is the row's `byName`, which
+ * all rows with the same topic and fields share.
+ */
 export type LostColumns = ReadonlyMap<SinkRow['byName'], readonly Column[]>;
 
-/** The columns of one table, as the upserts of one batch see them. */
+/** Finds the columns of one table that a batch's upserts must clear. */
 export class TopicColumns {
   readonly #context: SinkContext<SinkConfig>;
   readonly #mapping: Mapping;
