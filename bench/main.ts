@@ -30,7 +30,7 @@
  *   --json                   print one object at the end
  *   --plot FILE              write an SVG of throughput over time and latency by percentile
  *
- * Results depend on the machine and its current load. `npx node bench/steady/main.ts` measures other systems in the same run.
+ * Results depend on the machine and its current load. `node bench/steady/main.ts` measures other systems in the same run.
  */
 
 import { fork } from 'node:child_process';

@@ -1,6 +1,6 @@
 # Flotilla's broker and command line in one image: `docker build -f deploy/Dockerfile -t flotilla .`
 # The same with a worker and the shipped connectors: `docker build -f deploy/Dockerfile --target worker -t flotilla-worker .`
-# BASE can be any Debian image with Node 26 and npm.
+# BASE can be any Debian image with Node 26.15 or newer, and npm.
 ARG BASE=node:26-bookworm-slim
 ARG VERSION=0.1.0
 ARG REVISION=unknown
@@ -8,9 +8,9 @@ ARG REVISION=unknown
 FROM ${BASE} AS modules
 WORKDIR /flotilla
 COPY package.json package-lock.json ./
-# The base image already has Node 26, so remove the pinned one. Also remove types and source maps (8 MB).
+# Remove types and source maps (8 MB).
 # Remove TypeScript (25 MB) too, which npm installs as an optional peer of valibot.
-RUN npm ci --omit=dev --workspaces=false --no-audit --no-fund && rm -rf node_modules/node-linux-* node_modules/node-bin-* node_modules/.bin/node \
+RUN npm ci --omit=dev --workspaces=false --no-audit --no-fund \
   && rm -rf node_modules/typescript node_modules/@typescript node_modules/.bin/tsc \
   && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.[cm]ts' -o -name '*.map' \) -delete
 # Node loads only the CommonJS copies of AWS's credential chain.

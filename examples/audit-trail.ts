@@ -3,7 +3,7 @@
  * a single order, and unlimited retention, so no entry is deleted. Its offsets have no gaps, so a reader can check that the trail is
  * complete.
  *
- *   npx node examples/audit-trail.ts
+ *   node examples/audit-trail.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101).
  */

@@ -2,7 +2,7 @@
  * Event sourcing. The topic stores every event of an account instead of its balance. Any process can compute the balance from the events,
  * either the current one or the one after an earlier event. Run it twice: the second run starts from the events of the first.
  *
- *   npx node examples/bank-account.ts
+ *   node examples/bank-account.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101).
  */

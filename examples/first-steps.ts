@@ -1,7 +1,7 @@
 /**
  * Creates a topic, sends ten records and reads them back. It needs a running cluster (`npx flotilla dev`).
  *
- *   npx node examples/first-steps.ts
+ *   node examples/first-steps.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101), and TOPIC sets the topic (default first-steps).
  */

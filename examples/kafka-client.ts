@@ -2,7 +2,7 @@
  * A Kafka application that uses kafkajs. Only the broker address is changed. It sends orders to a topic. A consumer group mails each
  * customer, and resumes at its committed offsets on the next run.
  *
- *   npx node examples/kafka-client.ts
+ *   node examples/kafka-client.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101), and ORDERS sets the number of orders (default 30).
  */

@@ -2,7 +2,7 @@
  * An external commit log. This in-memory key-value store survives restarts because it first writes each change to a compacted topic.
  * Compaction keeps the newest value of each key, so a new process can restore the store without reading the full history.
  *
- *   npx node examples/key-value-store.ts
+ *   node examples/key-value-store.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101).
  */

@@ -2,7 +2,7 @@
  * Collects the logs of many hosts in one place. Each host sends compressed lines without waiting for them. A collector appends each batch
  * to one file per host and then acknowledges it. If the collector dies, unacknowledged batches are delivered again.
  *
- *   npx node examples/log-aggregation.ts
+ *   node examples/log-aggregation.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101), and LINES sets the number of lines per host (default 5000).
  */

@@ -2,7 +2,7 @@
  * Three independent services read one topic of orders. Each has its own group, so each gets every order at its own pace. Billing handles
  * each customer's orders sequentially, shipping takes only paid orders, and the warehouse counts items.
  *
- *   npx node examples/order-services.ts
+ *   node examples/order-services.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101), and ORDERS sets the number of orders (default 300).
  */

@@ -2,7 +2,7 @@
  * Orders that change state. All events of an order have its id as their key, so they go to one partition and keep their order. The program
  * sends interleaved events of many orders, reads them back and checks each sequence. It exits with 1 if an event is out of order.
  *
- *   npx node examples/orders-by-key.ts
+ *   node examples/orders-by-key.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101), TOPIC sets the topic (default orders-by-key), and ORDERS sets the number of
  * orders (default 200).

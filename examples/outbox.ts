@@ -3,7 +3,7 @@
  * sends the events in the outbox and deletes them once they are acknowledged. If the relay dies between those steps, the events are sent
  * again with the same ids, which readers use to detect duplicates.
  *
- *   npx node examples/outbox.ts
+ *   node examples/outbox.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101). The database is Node's built-in SQLite, in memory.
  */

@@ -3,7 +3,7 @@
  * are checked sequentially and different cards concurrently. A payment is done when its verdict is durable. If the process dies before
  * that, the payment is checked again.
  *
- *   npx node examples/payments.ts
+ *   node examples/payments.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101).
  */

@@ -2,7 +2,7 @@
  * Sends many small readings cheaply. Each reading is four bytes in a custom format. The producer does not wait for each one, so thousands
  * share a batch. The output has the format of a /metrics endpoint.
  *
- *   npx node examples/sensors.ts
+ *   node examples/sensors.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101), and READINGS sets the number of readings per sensor (default 20000).
  */

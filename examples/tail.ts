@@ -2,7 +2,7 @@
  * Follows a topic from its end, like `tail -f`, until Ctrl-C. Brokers push records, so there is no polling. If a broker dies, reading
  * continues at the next leader without gaps or duplicates.
  *
- *   npx node examples/tail.ts orders
+ *   node examples/tail.ts orders
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101).
  */

@@ -1,7 +1,7 @@
 /**
  * Transactions. A transfer is a debit in one topic and a credit in another. Readers see both or neither.
  *
- *   npx node examples/transfers.ts
+ *   node examples/transfers.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101).
  */

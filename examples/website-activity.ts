@@ -2,7 +2,7 @@
  * Shows how far visitors get on a website. Page views are keyed by visitor, so each visitor's views arrive in order and the newest one is
  * the current page. The live view reads without a group, because every instance needs all page views.
  *
- *   npx node examples/website-activity.ts
+ *   node examples/website-activity.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101), and VISITORS sets the number of visitors (default 1000).
  */

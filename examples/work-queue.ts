@@ -2,7 +2,7 @@
  * A work queue. Each job is handled by one of the workers, even if it is sent twice. A failed job is retried after a back-off. If all
  * attempts fail, it becomes a dead letter. Two workers share the group 'thumbnails', although the topic has one partition.
  *
- *   npx node examples/work-queue.ts
+ *   node examples/work-queue.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers (default 127.0.0.1:7101), and JOBS sets the number of jobs (default 200).
  */

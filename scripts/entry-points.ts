@@ -2,9 +2,11 @@
  * The entry points of a package, in its folder `lib`. The code there is CommonJS, which every tool loads. `import` gets a module that only
  * re-exports it, so a program that uses both forms has one copy of each class.
  */
-import { readFileSync, writeFileSync } from 'node:fs';
-import { basename, isAbsolute, join } from 'node:path';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { basename, isAbsolute, join, posix } from 'node:path';
 import { build, type Plugin } from 'rolldown';
+import { keepPublicDeclarations } from './declarations.ts';
+import { root } from './repository.ts';
 
 /** By subpath, such as `./client`, a module's path below `src` without its extension. */
 export type EntryPoints = Readonly<Record<string, string>>;
@@ -24,27 +26,46 @@ const plainRequire: Plugin = {
   },
 };
 
+/** This package has no CommonJS, which Jest needs. So what Flotilla uses of it is converted too. */
+const ONLY_ES_MODULES = '@exodus/bytes';
+
+const NODE_VERSION = 'node-version.js';
+
+/** Returns the first statement of an entry point. It throws on a Node that is too old, before any other module is loaded. */
+function checkOfNode(entryPoint: string): string {
+  const path = posix.relative(posix.dirname(entryPoint), NODE_VERSION);
+  return `{\n  const { refusal } = require('${path}');\n  if (refusal !== undefined) throw new Error(refusal);\n}`;
+}
+
 /** Converts the ES modules in `compiled`. The declarations must be in `lib` already. */
 export async function buildEntryPoints(entryPoints: EntryPoints, compiled: string, lib: string): Promise<void> {
+  keepPublicDeclarations(
+    lib,
+    Object.values(entryPoints).map((path) => join(lib, `${path}.d.ts`)),
+  );
   const { output } = await build({
     input: Object.fromEntries(Object.values(entryPoints).map((path) => [path, join(compiled, `${path}.js`)])),
     cwd: compiled,
     platform: 'node',
     tsconfig: false,
-    external: (id) => !id.startsWith('.') && !isAbsolute(id),
+    external: (id) => !id.startsWith('.') && !isAbsolute(id) && !id.startsWith(ONLY_ES_MODULES),
     plugins: [plainRequire],
+    preserveEntrySignatures: 'strict',
     output: {
       format: 'cjs',
       dir: lib,
-      preserveModules: true,
-      preserveModulesRoot: compiled,
+      // The modules share a few files. Each file adds to the time of an installation, and of a program's start.
+      chunkFileNames: 'chunks/[name]-[hash].js',
+      keepNames: true,
       // By default Jest has no `import()`.
       dynamicImportInCjs: false,
       strict: true,
+      intro: ({ isEntry, name }) => (isEntry && name !== BROWSER ? checkOfNode(name) : ''),
       comments: false,
     },
   });
   writeFileSync(join(lib, 'package.json'), '{ "type": "commonjs" }\n');
+  cpSync(join(root, 'bin/node-version.cjs'), join(lib, NODE_VERSION));
   for (const chunk of output) if (chunk.type === 'chunk' && chunk.isEntry) writeEsModule(join(lib, chunk.name), chunk.exports);
 }
 

@@ -1,5 +1,5 @@
 /**
- * `npx node scripts/nightly.ts [HOURS]` runs campaigns of the simulators and of jepsen-lite for HOURS hours (default 8), and adds the
+ * `node scripts/nightly.ts [HOURS]` runs campaigns of the simulators and of jepsen-lite for HOURS hours (default 8), and adds the
  * results to their ledgers. Ctrl-C lets the current seeds finish and skips the remaining campaigns. The next run continues from the
  * recorded results.
  */

@@ -1,8 +1,8 @@
 /**
  * `npm run pack [-- client | flotilla]` builds two packages in dist/, as plain JavaScript with type declarations.
  *
- * - `@flotilla/client` is the SDK, for Node 20 and later.
- * - `flotilla` has the broker, the worker with its connectors, the command line, the SDK and the test kits. It needs Node 22 or later.
+ * - `@flotilla/client` is the SDK.
+ * - `flotilla` has the broker, the worker with its connectors, the command line, the SDK and the test kits.
  *   The command runs from ES modules in the package's root, and programs load the entry points in `lib` (entry-points.ts).
  */
 import { spawnSync } from 'node:child_process';
@@ -16,6 +16,7 @@ import { SHIPPED_LIBRARIES } from '../src/platform/console-libraries/layout.ts';
 import { licenseNotices } from '../src/platform/package-licenses.ts';
 import { withoutTypes } from '../src/platform/web-files.ts';
 import { PACKED_LOCK_FILE } from '../src/worker/plugins/shipped.ts';
+import { withJsImports } from './declarations.ts';
 import { BROWSER, buildEntryPoints, type EntryPoints, entryPointFields } from './entry-points.ts';
 import { root, tool } from './repository.ts';
 import { sdkManual } from './sdk-manual.ts';
@@ -25,18 +26,20 @@ interface Manifest {
   readonly version: string;
   readonly description: string;
   readonly license: string;
+  readonly engines: unknown;
   readonly repository?: unknown;
   readonly homepage?: unknown;
   readonly bugs?: unknown;
   readonly exports: Readonly<Record<string, string>>;
   readonly dependencies: Readonly<Record<string, string>>;
-  readonly optionalDependencies: Readonly<Record<string, string>>;
   readonly peerDependencies: Readonly<Record<string, string>>;
 }
 
 const client = join(root, 'dist/client');
 const whole = join(root, 'dist/flotilla');
 const GRPC = '@grpc/grpc-js';
+/** The SDK uses `@node-rs/crc32` only on Bun and Deno. */
+const CLIENT_DEPENDENCIES = ['@bufbuild/protobuf', GRPC, '@node-rs/crc32', 'lz4-napi', 'snappy'];
 const FLIGHTS = 'cli/demo/flights.ndjson.gz';
 
 const project = readManifest(root);
@@ -57,22 +60,9 @@ function writeJson(path: string, value: unknown): void {
   writeFileSync(path, `${JSON.stringify(value, null, 2)}\n`);
 }
 
-/** TypeScript keeps the .ts extension of imports in declarations, and older compilers reject it. */
-function rewriteDeclarations(directory: string): void {
-  for (const entry of readdirSync(directory, { recursive: true, encoding: 'utf8' })) {
-    if (!entry.endsWith('.d.ts')) continue;
-    const path = join(directory, entry);
-    writeFileSync(path, withJsImports(readFileSync(path, 'utf8')));
-  }
-}
-
-function withJsImports(text: string): string {
-  return text.replaceAll(/((?:from |import\()['"]\.[^'"]*)\.ts(['"])/g, '$1.js$2');
-}
-
 function sharedFields(): object {
-  const { version, license, repository, homepage, bugs } = project;
-  return { version, license, repository, homepage, bugs, type: 'module' };
+  const { version, license, engines, repository, homepage, bugs } = project;
+  return { version, license, engines, repository, homepage, bugs, type: 'module' };
 }
 
 /**
@@ -86,19 +76,15 @@ function optionalPeerFields(others: Readonly<Record<string, string | undefined>>
 }
 
 function manifestOfClient(): unknown {
-  const dependencies = { ...project.dependencies, ...project.optionalDependencies };
-  const peers = ['lz4-napi', 'snappy', 'avsc', 're2js'];
+  const { dependencies } = project;
+  const peers = ['re2js'];
   return {
     name: '@flotilla/client',
     description: 'The client of Flotilla: produce, consume, administer.',
     ...sharedFields(),
     sideEffects: false,
-    engines: { node: '>=20' },
     ...entryPointFields(CLIENT_ENTRY_POINTS),
-    dependencies: {
-      '@bufbuild/protobuf': dependencies['@bufbuild/protobuf'],
-      [GRPC]: dependencies[GRPC],
-    },
+    dependencies: Object.fromEntries(CLIENT_DEPENDENCIES.map((name) => [name, dependencies[name]])),
     ...optionalPeerFields(Object.fromEntries(peers.map((name) => [name, dependencies[name]]))),
   };
 }
@@ -112,23 +98,21 @@ function writeManual(directory: string): void {
 }
 
 function manifestOfWhole(): unknown {
-  const { name, description, dependencies, optionalDependencies } = project;
+  const { name, description, dependencies } = project;
   return {
     name,
     description,
     ...sharedFields(),
-    engines: { node: '>=22' },
     bin: { flotilla: 'bin/flotilla.js' },
     ...entryPointFields(ENTRY_POINTS),
     dependencies,
-    optionalDependencies: { avsc: optionalDependencies['avsc'] },
     ...optionalPeerFields(),
   };
 }
 
 const ABOUT = `# Flotilla
 
-Event streaming in TypeScript: every partition is a Raft group, and its replicated log is the partition log. For Node 22 and later.
+Event streaming in TypeScript: every partition is a Raft group, and its replicated log is the partition log.
 
 - \`npx flotilla dev\` starts three brokers on this machine. \`npx flotilla --help\` lists the other commands.
 - \`flotilla/client\` is the SDK. A service that only produces and consumes needs only the package \`@flotilla/client\`.
@@ -143,7 +127,6 @@ function compile(directory: string, config: string, ...options: string[]): void 
   const [node = '', ...tsc] = tool('typescript', 'tsc');
   if (spawnSync(node, [...tsc, '-p', config, '--singleThreaded', ...options], { cwd: root, stdio: 'inherit' }).status !== 0)
     process.exit(1);
-  rewriteDeclarations(directory);
   cpSync(join(root, 'LICENSE'), join(directory, 'LICENSE'));
 }
 
@@ -162,7 +145,7 @@ async function buildClient(): Promise<string> {
 function copyWithoutTypes(from: string, folder: string): void {
   for (const entry of readdirSync(from, { recursive: true, encoding: 'utf8' })) {
     // npm installs a library into a connector's own folder if the root has another version of it.
-    if (entry.includes('node_modules') || !/\.(?:ts|html|css|svg)$|(?:package|connector)\.json$/.test(entry)) continue;
+    if (entry.includes('node_modules') || !/\.(?:ts|html|css|svg)$|package\.json$/.test(entry)) continue;
     const text = readFileSync(join(from, entry), 'utf8');
     const to = join(whole, folder, entry.replace(/\.ts$/, '.js'));
     mkdirSync(dirname(to), { recursive: true });

@@ -7,7 +7,7 @@ const OVERVIEW = 'docs/sdk.md';
 const GUIDES = 'docs/sdk';
 const REFERENCE = ['docs/reference/sdk.md', 'docs/reference/transactions.md', 'docs/reference/typed-topics.md'];
 const INSTALL_SECTION =
-  '## Install\n\nThe SDK needs Node 20 or newer. It needs no install script, so you can install it with `--ignore-scripts`.\n\n';
+  '## Install\n\nThe SDK needs Node 26.15 or newer. It needs no install script, so you can install it with `--ignore-scripts`.\n\n';
 
 /** Returns the text of each page, by its path in the package. The SDK's overview becomes the README. */
 export function sdkManual(): Map<string, string> {

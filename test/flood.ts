@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
 import { produce } from '../src/kafka/api/produce.ts';
+import { crc32c } from '../src/platform/crc32c.ts';
 import { BatchBuilder } from '../src/record/builder.ts';
-import { crc32c } from '../src/record/crc32c.ts';
 import { frameOf } from './kafka/caller.ts';
 
 export interface FloodTarget {

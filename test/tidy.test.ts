@@ -481,7 +481,10 @@ describe('the house is in order', () => {
     ['base/backoff.ts', /(?:Ms|_MS|\d0) \* 2 \*\* [(a-zA-Z]/],
     ['base/json/scanner.ts', /function endOfString\b|\{ source = '' \}/],
     ['base/pause.ts', /\bfunction pause\b/],
-    ['base/base64.ts', /Buffer\.from\(\w+, 'base64'\)|ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789\+/],
+    [
+      'base/base64.ts',
+      /function fromLenientBase64\b|Buffer\.from\(\w+, 'base64'\)|ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789\+/,
+    ],
   ])('no file repeats what %s does', (home, pattern) => {
     const found = sources.filter((path) => pattern.test(readFileSync(path, 'utf8')));
     expect(found.map((path) => relative(source, path).replaceAll('\\', '/'))).toEqual([home]);

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/balancer/main.ts` measures the balancer. bench/README.md has the methods. It needs 5 GB of disk.
+ * `node bench/balancer/main.ts` measures the balancer. bench/README.md has the methods. It needs 5 GB of disk.
  *
  *   --only A,B   join, day, pauses (default all)
  *   --smoke      only check that the parts run

@@ -11,7 +11,7 @@ import type { BrokerHeartbeat, UsageReport } from '../../src/controller/types.ts
 import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { ALL_ROLES, type PartitionImage, type TopicImage } from '../../src/metadata/image.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { nodeEnvironment } from '../../src/platform/environment.ts';
 import { FakeGroup, MemoryStateStore, neverAborted } from '../../test/rsm/fakes.ts';
 
@@ -86,10 +86,11 @@ export class MockCluster implements AsyncDisposable {
       metadata,
       settings: SETTINGS,
       cluster: { clusterId: 'c'.repeat(32) as ClusterId, voters: [{ replicaId: 1, brokerId }] },
-      checksum: nativeCrc32c,
+      checksum: crc32c,
       validateTopicConfig: () => undefined,
       validateBrokerConfigs: () => undefined,
       here: { brokerId, peerAddress: 'broker-1:1' },
+      peerAddresses: () => [],
       identify: async () => undefined,
       transfer: async () => undefined,
       mayLead: () => true,

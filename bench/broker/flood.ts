@@ -1,5 +1,5 @@
 /**
- * `npx node bench/broker/flood.ts` floods three brokers with Kafka Produce requests of one record each, on three partitions. It compares
+ * `node bench/broker/flood.ts` floods three brokers with Kafka Produce requests of one record each, on three partitions. It compares
  * the rate with that of a light load, and measures a quiet client of the SDK beside the flood. It exits with 1 after an election or a
  * failed request.
  *

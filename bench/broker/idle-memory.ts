@@ -1,5 +1,5 @@
 /**
- * `npx node bench/broker/idle-memory.ts` measures a broker's memory some minutes after work has ended, beside that of a fresh start with
+ * `node bench/broker/idle-memory.ts` measures a broker's memory some minutes after work has ended, beside that of a fresh start with
  * the same data. Each part has its own three brokers, and the figures are those of the largest. It needs Linux.
  *
  *   --only A,B    load: writes and reads records of 1 KiB; churn: creates and deletes topics and groups (default: both)

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/broker/processes.ts` compares one broker process with several on one machine, alternately. It uses 1 KiB records, one
+ * `node bench/broker/processes.ts` compares one broker process with several on one machine, alternately. It uses 1 KiB records, one
  * replica, and 4 × N partitions for both. It reads /proc, so it needs Linux.
  *
  *   --processes N   number of processes to compare with one (default 2)

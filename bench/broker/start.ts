@@ -1,5 +1,5 @@
 /**
- * `npx node bench/broker/start.ts [--rounds N] [-- --code FOLDER]...` measures the time from spawning `flotilla dev` to its ready line, as
+ * `node bench/broker/start.ts [--rounds N] [-- --code FOLDER]...` measures the time from spawning `flotilla dev` to its ready line, as
  * a multiple of the start time of bare Node, and the memory of an idle broker. FOLDER is a clone (default: this one) or a package
  * (`dist/flotilla`). Several folders are measured alternately.
  */

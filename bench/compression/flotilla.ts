@@ -1,6 +1,5 @@
 /** Measures three Flotilla brokers and the SDK, with default settings except for compression. */
 import { type Client, connect, type ProducerOptions } from '../../src/client/index.ts';
-import { lz4Compression } from '../../src/platform/compression/lz4.ts';
 import { makeTopic, measureConsume } from '../measures.ts';
 import { startFlotilla } from '../peers/flotilla.ts';
 import { cpuSecondsOf, pause } from '../processes.ts';
@@ -26,7 +25,7 @@ export async function measureFlotilla(
   warming?: WarmUp,
 ): Promise<void> {
   await using cluster = await startFlotilla();
-  await using client = await connect({ bootstrap: cluster.bootstrap, codecs: [lz4Compression] });
+  await using client = await connect({ bootstrap: cluster.bootstrap });
   const pids = [1, 2, 3].map((broker) => cluster.pid(broker));
   await makeTopic(client, 'warm');
   for (const data of sets) {

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/compression/main.ts` measures each compression setting of the producer in turn on three brokers, and prints the medians
+ * `node bench/compression/main.ts` measures each compression setting of the producer in turn on three brokers, and prints the medians
  * of several rounds. The data sets are `flights` (the demo's records), `documents` (eleven flights each, 1 KiB) and `random`
  * (incompressible, 1 KiB).
  *

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/connect/health.ts` times `GET /api/health` on three brokers, while one worker runs many connectors and queries. Each
+ * `node bench/connect/health.ts` times `GET /api/health` on three brokers, while one worker runs many connectors and queries. Each
  * broker's first call loads the survey and reads the workers' topics.
  *
  *   --connectors N   file sinks (default 100)

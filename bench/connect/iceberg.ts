@@ -1,5 +1,5 @@
 /**
- * `npx node bench/connect/iceberg.ts` measures the Iceberg sink, with Apache's REST catalog and SeaweedFS. It needs Java, Maven, Python and
+ * `node bench/connect/iceberg.ts` measures the Iceberg sink, with Apache's REST catalog and SeaweedFS. It needs Java, Maven, Python and
  * `weed`. bench/README.md describes the method.
  *
  *   --only appends   rows for each CPU second of the worker, beside Apache's sink in Kafka Connect

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/connect/main.ts` measures Flotilla's workers, and then Kafka Connect with Debezium on Apache Kafka. It needs Java
+ * `node bench/connect/main.ts` measures Flotilla's workers, and then Kafka Connect with Debezium on Apache Kafka. It needs Java
  * and Maven, and all scenarios but `file` and `kill` need PostgreSQL. bench/README.md describes the method.
  *
  *   --only file        records a second from a file through a topic to a file, and per CPU second

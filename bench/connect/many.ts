@@ -1,5 +1,5 @@
 /**
- * `npx node bench/connect/many.ts` measures a worker with many small connectors. Each pair of a file source and a file sink copies a line a
+ * `node bench/connect/many.ts` measures a worker with many small connectors. Each pair of a file source and a file sink copies a line a
  * second. Then two pairs copy at full speed, beside the others. It reads /proc, so it needs Linux.
  *
  *   --connectors N   (default 50)

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/connect/mirror.ts` measures the Kafka source, and then MirrorMaker 2 in Kafka Connect. Both copy a topic of three
+ * `node bench/connect/mirror.ts` measures the Kafka source, and then MirrorMaker 2 in Kafka Connect. Both copy a topic of three
  * partitions from one broker of Apache Kafka to the same three Flotilla brokers, and compress with lz4. It needs Java and Maven.
  *
  *   --records N    the records of the topic, which each round copies again (default 2,000,000)

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/connect/mysql.ts` measures change capture from MySQL: first a Flotilla worker, and then Kafka Connect with Debezium
+ * `node bench/connect/mysql.ts` measures change capture from MySQL: first a Flotilla worker, and then Kafka Connect with Debezium
  * on the same brokers. It needs Java, Maven and MySQL. bench/README.md describes the method.
  *
  *   --only changes     changes a second, and per CPU second of the worker

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/connect/resync.ts` measures `connect resync` and `connect verify` for a MySQL table that is copied to Iceberg. It needs
+ * `node bench/connect/resync.ts` measures `connect resync` and `connect verify` for a MySQL table that is copied to Iceberg. It needs
  * Java, Maven, MySQL and `weed`. bench/README.md describes the method.
  *
  *   --only times      the time of a resync and of a verification, to that of the table's first snapshot

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/connect/sinks.ts` measures each sink in a real worker, beside a plain loop with the same client and batch size. The loop
+ * `node bench/connect/sinks.ts` measures each sink in a real worker, beside a plain loop with the same client and batch size. The loop
  * has its records in memory, and the sink reads them from three brokers on the same machine. Each server's program must be on the PATH.
  *
  *   --only LIST    redis, mongodb, rabbitmq, mqtt, mysql, s3, hdfs, open-files (default: all). The last is the memory of an S3 sink

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/http/console.ts` measures the console in Chromium, on three brokers with many topics and groups.
+ * `node bench/http/console.ts` measures the console in Chromium, on three brokers with many topics and groups.
  *
  *   --topics N, --groups N   numbers of topics and groups (default 10,000 and 2,000); each group lags in its own topic
  *   --replicas N             replicas per topic (default 1)

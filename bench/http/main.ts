@@ -1,5 +1,5 @@
 /**
- * `npx node bench/http/main.ts` measures the throughput and memory use of the REST API and the schema registry, on three broker processes.
+ * `node bench/http/main.ts` measures the throughput and memory use of the REST API and the schema registry, on three broker processes.
  *
  *   --only LIST     any of produce, lookups, memory (default: all)
  *   --seconds N     duration of each rate measurement (default 8)

@@ -1,4 +1,4 @@
-/** `npx node bench/http/pauses.ts` measures how long large schemas and bodies hold a broker's event loop, in ms of CPU time. */
+/** `node bench/http/pauses.ts` measures how long large schemas and bodies hold a broker's event loop, in ms of CPU time. */
 import { startRecordsRig } from '../../test/http/api/records-rig.ts';
 import { Figures } from '../figures.ts';
 

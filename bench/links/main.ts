@@ -1,5 +1,5 @@
 /**
- * `npx node bench/links/main.ts` measures links from one broker of Apache Kafka to three Flotilla brokers. It needs Java and Maven.
+ * `node bench/links/main.ts` measures links from one broker of Apache Kafka to three Flotilla brokers. It needs Java and Maven.
  * bench/README.md describes the method.
  *
  *   --only cpu       records for each CPU second of the copier and the destination, beside a warm MirrorMaker 2

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/neighbours/main.ts` measures how long the records of a quiet service take while a neighbour works, or while brokers fail.
+ * `node bench/neighbours/main.ts` measures how long the records of a quiet service take while a neighbour works, or while brokers fail.
  * It needs Linux, Java and Maven.
  *
  *   --setups A,B    default: all but `beside`. The neighbour always uses Kafka's Java client.

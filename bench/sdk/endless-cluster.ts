@@ -12,7 +12,7 @@ import {
   type ProduceRequest,
   ProduceResponseSchema,
 } from '../../src/gen/flotilla/v1/data_pb.ts';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { nodeEnvironment } from '../../src/platform/environment.ts';
 import { readBatchHeader, stampBatch } from '../../src/record/batch.ts';
 import type { RpcChannel, RpcStream, StreamReceiver } from '../../src/rpc/types.ts';
@@ -29,7 +29,7 @@ export interface EndlessCluster {
 
 /** Returns a client whose batches are acknowledged in the next event loop turn, and whose reads return the same batch forever. */
 export function endlessClient(cluster: EndlessCluster): Promise<Client> {
-  const platform = { environment: nodeEnvironment, connect: () => new EndlessChannel(cluster), crc32c: nativeCrc32c };
+  const platform = { environment: nodeEnvironment, connect: () => new EndlessChannel(cluster), crc32c };
   return Client.open(platform, { bootstrap: ADDRESS });
 }
 

@@ -6,7 +6,7 @@ import { create } from '@bufbuild/protobuf';
 import { type TopicId, topicIdToBytes } from '../../src/base/ids.ts';
 import { type Client, connect } from '../../src/client/index.ts';
 import { Acks, Data, ProduceRequestSchema } from '../../src/gen/flotilla/v1/data_pb.ts';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { grpcConnect } from '../../src/rpc/grpc-channel.ts';
 import { DevCluster } from '../../test/dev-cluster.ts';
@@ -87,7 +87,7 @@ async function receiveAll(client: Client, records: number): Promise<void> {
 }
 
 function batchOf(records: number): Uint8Array {
-  const builder = new BatchBuilder({ crc32c: nativeCrc32c });
+  const builder = new BatchBuilder({ crc32c });
   const headers = [{ key: 'source', value: encoder.encode('web') }];
   for (let i = 0; i < records; i++) builder.append(encoder.encode(KEYS[i % KEYS.length]), VALUE, headers, Date.now());
   return builder.build();
@@ -121,7 +121,7 @@ async function bareProducer(client: Client, topic: string): Promise<{ produce():
   const address = brokers.find(({ brokerId }) => brokerId === partitions[0]?.leader)?.address;
   if (address === undefined) throw new Error(`${topic} has no leader.`);
   const channel = grpcConnect(address);
-  const builder = new BatchBuilder({ crc32c: nativeCrc32c });
+  const builder = new BatchBuilder({ crc32c });
   builder.append(encoder.encode('user-1000'), VALUE, [], Date.now());
   const common = {
     topicId: topicIdToBytes(topicId as TopicId),

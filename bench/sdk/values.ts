@@ -6,8 +6,6 @@ import { deepStrictEqual } from 'node:assert';
 import { parseArgs } from 'node:util';
 import avsc from 'avsc';
 import { parseExact } from '../../src/base/json/exact.ts';
-import { avroSerdeFormat } from '../../src/client/schemas/avro.ts';
-import { avscSerdeFormat } from '../../src/client/schemas/avsc.ts';
 import { ownSchema } from '../../src/client/schemas/serde.ts';
 import { avroFormat, type ParsedAvro } from '../../src/schema/avro/format.ts';
 import { avroValues } from '../../src/values/avro/converter.ts';
@@ -46,8 +44,6 @@ const orders = Array.from({ length: COUNT }, (_, n) => ({
 const own = ownSchema(schema);
 const theirs = avsc.Type.forSchema(schema as avsc.Schema);
 const format = avroValues((avroFormat.parse(own) as ParsedAvro).root, false);
-const serde = avroSerdeFormat(own, 'standard');
-const avscSerde = avscSerdeFormat(avsc, own, {});
 const bodies = orders.map((order) => theirs.toBuffer(order));
 deepStrictEqual(bodies.map(format.read), orders);
 deepStrictEqual(
@@ -82,8 +78,6 @@ function compare<Input>(what: string, inputs: readonly Input[], ours: (input: In
 
 compare('Avro, ten fields: decode, beside avsc', bodies, format.read, (body) => theirs.fromBuffer(body));
 compare('Avro, ten fields: encode, beside avsc', orders, format.write, (order) => theirs.toBuffer(order));
-compare("The SDK's avro(): decode, beside the same with the option avsc", bodies, serde.reader(own), avscSerde.reader(own));
-compare("The SDK's avro(): encode, beside the same with the option avsc", orders, serde.encode, avscSerde.encode);
 compare('Exact JSON, the same records, beside JSON.parse', plain, exact, JSON.parse);
 compare('Exact JSON, each with an id of 19 digits', withLongId, exact, JSON.parse);
 compare('Exact JSON, each with that id and a decimal of 19 digits', withDecimal, exact, JSON.parse);

@@ -4,7 +4,7 @@
  */
 import { BrokerAuthorizer } from '../../src/broker/access/authorization/broker-authorizer.ts';
 import { applyRecords } from '../../src/metadata/apply.ts';
-import { SECURITY_LEVEL } from '../../src/metadata/feature-levels.ts';
+import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
 import { nodeEnvironment } from '../../src/platform/environment.ts';
 import type { AccessRequest, Acl } from '../../src/security/acl.ts';
@@ -34,7 +34,7 @@ export function noteAcls(figures: Figures, count: number): void {
     const metadata = new MetadataStore();
     const security = { hasAuthorizer: true, allowsWithoutAcl: false, superUsers: new Set<string>(), listeners: new Map() };
     const rights = new BrokerAuthorizer({ security, metadata, environment: nodeEnvironment, audit: { access() {} } });
-    metadata.publish(applyRecords(metadata.image, 1, [{ type: 'featureLevel', level: SECURITY_LEVEL }]));
+    metadata.publish(applyRecords(metadata.image, 1, [{ type: 'featureLevel', level: FEATURE_LEVEL }]));
     const addMs = timed(() => {
       for (const each of all) {
         const acl = decoded<Acl>({ ...asked, host: '*', patternType: 'literal', permission: 'allow', ...each.acl });

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/sql/main.ts` measures SQL on one worker and three brokers. It reads /proc, so it needs Linux. bench/README.md describes
+ * `node bench/sql/main.ts` measures SQL on one worker and three brokers. It reads /proc, so it needs Linux. bench/README.md describes
  * the method.
  *
  *   --only rates       the rates of four persistent queries, as shares of the same topologies written with `flotilla/streams`

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/sql/many.ts` measures the memory of a worker with many small persistent queries. They are the four of `queries.ts` in
+ * `node bench/sql/many.ts` measures the memory of a worker with many small persistent queries. They are the four of `queries.ts` in
  * turn, and all read one topic of four partitions. It reads /proc, so it needs Linux.
  *
  *   --queries N     (default 50)

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/steady/main.ts` runs the loads of loads.ts against warm clusters in turn, and prints medians and ratios. Flotilla syncs
+ * `node bench/steady/main.ts` runs the loads of loads.ts against warm clusters in turn, and prints medians and ratios. Flotilla syncs
  * on a majority, and Kafka writes to the page cache. It needs Linux, and Kafka's client needs Java and Maven.
  *
  *   --systems A,B   default flotilla,kafka,sdk, or flotilla with --beside. Unless it says otherwise, each uses Kafka's Java client:

@@ -21,8 +21,7 @@ import { type ProduceRequest, produce } from '../../src/kafka/api/produce.ts';
 import { encodeResponse, readRequest } from '../../src/kafka/frame.ts';
 import { Frames } from '../../src/kafka/frames.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
-import { crc32 } from '../../src/platform/crc32.ts';
-import { nativeCrc32c as crc32c } from '../../src/platform/crc32c.ts';
+import { crc32, brokerCrc32c as crc32c } from '../../src/platform/crc32.ts';
 import { NodeDisk } from '../../src/platform/disk/disk.ts';
 import { nodeEnvironment as environment } from '../../src/platform/environment.ts';
 import { tuneHeap } from '../../src/platform/process/heap.ts';
@@ -231,7 +230,7 @@ async function main(path: string): Promise<void> {
   await initDirectory(common, { brokerId, random: environment });
   const storage = await openStorage({
     ...common,
-    settings: { ...walSettings(CONFIG), sharesFiles: true, deleteDelayMs: DELETE_DELAY_MS },
+    settings: { ...walSettings(CONFIG), deleteDelayMs: DELETE_DELAY_MS },
     failed: fatal,
   });
   const identity = { brokerId, directoryId, incarnation: storage.incarnation };

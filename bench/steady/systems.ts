@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type { connect } from '../../src/client/index.ts';
-import { lz4Compression } from '../../src/platform/compression/lz4.ts';
 import { brokerHeapFlags, brokerMallocSettings } from '../../src/platform/process/heap.ts';
 import { PeerError } from '../command.ts';
 import { makeTopic } from '../measures.ts';
@@ -58,7 +57,7 @@ async function openFlotilla(name: SystemName, { beside, env }: Places, opened: A
   const cluster = opened.use(await startFlotilla({ env: { ...env, ...settings }, root }));
   const { bootstrap } = cluster;
   const sdk: { connect: typeof connect } = await import(pathToFileURL(resolve(root, 'src/client/index.ts')).href);
-  const open = () => sdk.connect({ bootstrap, codecs: [lz4Compression] });
+  const open = () => sdk.connect({ bootstrap });
   const admin = opened.use(await open());
   const usesSdk = name === 'sdk' || name === 'sdk-beside';
   return {

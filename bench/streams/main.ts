@@ -1,5 +1,5 @@
 /**
- * `npx node bench/streams/main.ts` measures `flotilla/streams`, and then Kafka Streams on the same three brokers. Both are exactly
+ * `node bench/streams/main.ts` measures `flotilla/streams`, and then Kafka Streams on the same three brokers. Both are exactly
  * once. The peer needs Java and Maven. bench/README.md describes the method.
  *
  *   --only rates       records for each CPU second, and memory, in four loads

@@ -1,5 +1,5 @@
 /**
- * `npx node bench/tiers/main.ts` measures tiered storage and the restore. bench/README.md has the methods. It needs 30 GB of disk.
+ * `node bench/tiers/main.ts` measures tiered storage and the restore. bench/README.md has the methods. It needs 30 GB of disk.
  *
  *   --only A,B   produce, folder, delay, readers, fetches, trickle, history, topic, checks, petabyte, requests (default all)
  *                `folder` and `delay` need Java and Maven, and `delay` and `topic` need SeaweedFS

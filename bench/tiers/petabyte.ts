@@ -73,7 +73,7 @@ async function addHistory(url: string, clusterId: ClusterId, emptyId: string): P
     return { ...entry, localFrom: remote.endOffset, nextOffset: remote.endOffset, history };
   });
   const root = bucket.writer(backupKey(clusterId, id));
-  root.add(encodeRoot({ ...backup.root, packs: [...backup.root.packs, id], table: [], changes }));
+  root.add(encodeRoot({ defaults: [], excluded: [], ...backup.root, packs: [...backup.root.packs, id], table: [], changes }));
   for (const object of [pack, root]) await bucket.put(object, signal);
   await bucket.close();
 }

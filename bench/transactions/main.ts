@@ -1,5 +1,5 @@
 /**
- * `npx node bench/transactions/main.ts` starts clusters of three brokers and measures the cost of transactions. bench/README.md
+ * `node bench/transactions/main.ts` starts clusters of three brokers and measures the cost of transactions. bench/README.md
  * describes the method.
  *
  *   --only rate        single-record transactions per second with Kafka's Java client, compared with Apache Kafka; needs Java and Maven

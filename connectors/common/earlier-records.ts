@@ -80,10 +80,7 @@ export class PartialCopyGuard {
 
   async #isPastRows({ id, first: { origin } }: NewCopy): Promise<boolean> {
     const context = this.#context;
-    const topicId = context.topicId(origin);
-    const search = this.#searches.get(topicId) ?? newSearch();
-    this.#searches.set(topicId, search);
-    const { positions, copies } = search;
+    const { positions, copies } = this.#searches.getOrInsertComputed(context.topicId(origin), newSearch);
     const note = (record: SinkRecord) => {
       for (const copy of this.#copiesOfRow(record)) copies.add(copy);
       return copies.has(id);

@@ -7,12 +7,6 @@ export type Encoding = (typeof ENCODINGS)[number];
 const LF = 0x0a;
 const CR = 0x0d;
 
-/** Returns the encoding that the byte order mark at the start of a file names, if it has one. */
-export function markedEncoding(head: Buffer): Encoding | undefined {
-  const hex = head.toString('hex', 0, 3);
-  return hex === 'efbbbf' ? 'utf-8' : hex.startsWith('fffe') ? 'utf-16le' : hex.startsWith('feff') ? 'utf-16be' : undefined;
-}
-
 /** Finds line breaks in the bytes of one encoding, and decodes them. */
 export class LineDecoder {
   readonly encoding: Encoding;

@@ -1,7 +1,7 @@
 /** Reads the lines of one open file, and detects when the file has been truncated or rewritten. */
 import { hash } from 'node:crypto';
-import { ConnectorError } from 'flotilla/connect';
-import { type Encoding, LineDecoder, linesOf, markedEncoding } from './lines.ts';
+import { ConnectorError, markedEncoding } from 'flotilla/connect';
+import { type Encoding, LineDecoder, linesOf } from './lines.ts';
 import { type OpenFile, readAt } from './regular-file.ts';
 
 /**

@@ -95,7 +95,8 @@ export class Zone {
    * opposite sign.
    */
   readonly setting: string;
-  readonly #format: Intl.DateTimeFormat | undefined;
+  /** The zone's name for Temporal. */
+  readonly #id: string;
 
   /** @param name As Java's `ZoneId` takes it. @throws RangeError */
   constructor(name = 'UTC') {
@@ -105,7 +106,9 @@ export class Zone {
     this.name = timeZone;
     this.isUtc = timeZone === 'UTC';
     this.setting = sign ? `<${sign}${offset.replace(':', '')}>${sign === '+' ? '-' : '+'}${offset}` : timeZone;
-    this.#format = this.isUtc ? undefined : new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
+    // Intl resolves old names that Temporal lacks, such as Java's PST.
+    const id = this.isUtc ? timeZone : new Intl.DateTimeFormat('en-US', { timeZone }).resolvedOptions().timeZone;
+    this.#id = new Temporal.ZonedDateTime(0n, id).timeZoneId;
   }
 
   toLocal(instant: bigint): bigint {
@@ -133,9 +136,8 @@ export class Zone {
   }
 
   #offsetAt(instant: bigint): bigint {
-    if (this.#format === undefined) return 0n;
+    if (this.isUtc) return 0n;
     const ms = Math.max(-MAX_DATE_MS, Math.min(MAX_DATE_MS, Number(floorDivide(instant, 1_000n))));
-    const [, sign, ...parts] = /GMT([+-])(\d\d):(\d\d)(?::(\d\d))?/.exec(this.#format.format(ms)) ?? [];
-    return (sign === '-' ? -1n : 1n) * countOf(...parts);
+    return BigInt(Temporal.Instant.fromEpochMilliseconds(ms).toZonedDateTimeISO(this.#id).offsetNanoseconds / 1_000);
   }
 }

@@ -55,7 +55,7 @@ export class GroupOffsetSync {
       const translated = offsets.flatMap(({ topic, partition, offset: original }) => {
         const copy = this.#copies.get(`${topic} ${partition}`);
         if (copy === undefined) return [];
-        pinned.set(copy, [...(pinned.get(copy) ?? []), original]);
+        pinned.getOrInsert(copy, []).push(original);
         const offset = copy.translation.translate(original);
         return offset === undefined ? [] : { topic: copy.target, partition, offset };
       });

@@ -110,8 +110,7 @@ export class CatalogMonitor {
     const { context } = this.#session;
     if (!managesPublication(this.#session)) return;
     for (const table of findUnreadKeyless(this.#session, reading, this.#detector.fingerprints.tables)) {
-      const dueMs = this.#restartMs.get(table.oid) ?? restartMs;
-      this.#restartMs.set(table.oid, dueMs);
+      const dueMs = this.#restartMs.getOrInsert(table.oid, restartMs);
       if (table.route === '' && dueMs <= context.clock.monotonicMs())
         throw new OutageError(`The new table ${dotted(table)} has no key, so the task starts again to read it.`);
     }

@@ -1,28 +1,13 @@
 /** How PostgreSQL itself says what a column holds, so that `flotilla connect verify` does not depend on the codecs in `types/`. */
-import type { ComparedType, Schema, Value } from 'flotilla/connect';
+
+import type { Schema, Value } from 'flotilla/connect';
 import type { ColumnCheck } from '../common/debezium/source-table.ts';
+import { NUMBER_AND_TIME_KINDS } from '../common/postgresql/compared-kinds.ts';
 import type { ColumnType } from './catalog.ts';
 import type { Config } from './config.ts';
 import { isText } from './types/index.ts';
 
-/** The types whose text means more than its characters. */
-const KINDS = new Map<string, Exclude<ComparedType['kind'], 'list' | 'map' | 'struct'>>(
-  Object.entries({
-    int2: 'number',
-    int4: 'number',
-    int8: 'number',
-    oid: 'number',
-    numeric: 'number',
-    float8: 'number',
-    float4: 'float',
-    bit: 'bits',
-    date: 'date',
-    time: 'time',
-    timetz: 'time',
-    timestamp: 'timestamp',
-    timestamptz: 'instant',
-  } as const),
-);
+const KINDS = new Map(Object.entries(NUMBER_AND_TIME_KINDS));
 const INTERVAL_PARTS = ['year', 'month', 'day', 'hour', 'minute', 'second'];
 
 /**

@@ -13,7 +13,7 @@ export interface Timeline {
 
 /**
  * Which tables have been captured without a gap since the last snapshot. The fingerprints have replaced this: it is read only from an
- * offset that has none, and written only because earlier releases need it.
+ * offset that has none, and is written only because the release of feature level 17 ignores an origin without it.
  */
 export interface TableCoverage {
   /**

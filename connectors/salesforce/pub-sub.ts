@@ -156,7 +156,7 @@ export class PubSub {
       const [number, type] = reader.tag();
       const value =
         type === WireType.LengthDelimited ? reader.bytes() : type === WireType.Varint ? Number(reader.int64()) : reader.skip(type);
-      fields.set(number, [...(fields.get(number) ?? []), value]);
+      fields.getOrInsert(number, []).push(value);
     }
     return fields;
   }

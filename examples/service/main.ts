@@ -1,7 +1,7 @@
 /**
  * A complete service with Fastify. It accepts orders over HTTP, bills them in a consumer group, and sends emails from a queue.
  *
- *   npx node examples/service/main.ts
+ *   node examples/service/main.ts
  *
  * FLOTILLA_BOOTSTRAP sets the brokers, HOST and PORT the address, and REPORT_CRON the schedule. docs/sdk/fastify.md is its guide.
  */

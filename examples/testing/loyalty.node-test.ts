@@ -1,4 +1,4 @@
-/** Tests the service in loyalty.ts with Node's test runner: `npx node --test examples/testing/loyalty.node-test.ts`. */
+/** Tests the service in loyalty.ts with Node's test runner: `node --test examples/testing/loyalty.node-test.ts`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { TestCluster } from 'flotilla/testing';

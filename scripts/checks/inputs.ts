@@ -60,9 +60,7 @@ function isAmong(listed: readonly string[], path: string): boolean {
 }
 
 export function inputsOf(step: Step): ReadonlySet<string> {
-  const inputs = known.get(step) ?? reachedFrom([...entryPointsOf(step), ...(step.reads ?? [])]);
-  known.set(step, inputs);
-  return inputs;
+  return known.getOrInsertComputed(step, () => reachedFrom([...entryPointsOf(step), ...(step.reads ?? [])]));
 }
 
 /** Returns the modules that the step runs. Its commands may take their seed from the first one. */

@@ -25,9 +25,7 @@ export const isModule = (path: string): boolean => /\.(?:ts|m?js)$/.test(path);
 
 /** Returns what a module refers to, or the contents of a folder without its tests and READMEs. Other files refer to nothing. */
 export function referencesOf(path: string): readonly string[] {
-  const references = known.get(path) ?? findReferences(path);
-  known.set(path, references);
-  return references;
+  return known.getOrInsertComputed(path, () => findReferences(path));
 }
 
 function findReferences(path: string): string[] {

@@ -1,7 +1,6 @@
 /** Every step of the checks. `npm run check`, CI and `npm run test:all` each run one more stage of this list. */
 import { SEED } from '../../test/seeds.ts';
 import { CI_SEEDS, CI_TIER_SEEDS, CORE_SEEDS, OLDER_SEEDS } from '../../test/sim/failed-seeds.ts';
-import { OLDER_LEVELS } from '../../test/upgrade/base.ts';
 import { type Tier, testFiles, tierOf } from './tiers.ts';
 import { TOOLS, type Tool } from './tools.ts';
 
@@ -94,7 +93,6 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       needs: [cc],
     },
     { name: 'kill-all', commands: [`node test/jepsen-lite/kill-all.ts --kills 3 --seed ${SEED}`] },
-    { name: 'upgrade', commands: ['node test/upgrade/main.ts'] },
     // Those that download and wait run beside the simulations. The shortest come last, so that none runs alone at the end.
     // The browser's steps come long after docker, because Chromium cancels its requests when a network interface comes or goes.
     ...sharing([
@@ -112,6 +110,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       { name: 'package', commands: ['node scripts/package-test.ts'] },
       { name: 'worker', tests: e2e('test/worker/'), reads: PLUGINS },
       { name: 'sql', tests: e2e('test/sql/'), needs: [postgresql], reads: PLUGINS },
+      { name: 'upgrade', tests: e2e('test/upgrade/'), reads: [...WORKER, 'test/upgrade/stored/'] },
       { name: 'stores', tests: e2e('test/platform/object-store/'), needs: [seaweedfs] },
       { name: 'proxies', tests: e2e('test/proxies/'), needs: [nginx, haproxy, caddy, chromium] },
       {
@@ -155,7 +154,12 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       reads: WORKER,
       shows: /^left out: /,
     },
-    { name: 'long-upgrade', commands: OLDER_LEVELS.map((level) => `node test/upgrade/main.ts --level ${level}`) },
+    {
+      name: 'long-upgrade',
+      tests: long('test/upgrade/'),
+      commands: ['node test/upgrade/roll.ts'],
+      reads: ['src/cli/', 'test/upgrade/stored/'],
+    },
     { name: 'long-tests', tests: long(''), needs: [...CLIENTS, cxx] },
     { name: 'long-java', tests: long('test/interop/java/'), needs: [...CLIENTS, seaweedfs] },
     { name: 'long-security', tests: long('test/interop/security/'), needs: CLIENTS },

@@ -87,8 +87,6 @@ export function brokerLoads(
     rack: broker.rack,
     machine: broker.machine,
     eligible: isEligible(broker),
-    /** @deprecated Use `eligible`. */
-    takesPart: isEligible(broker),
     before: loadOf(broker.brokerId, ({ replicas }) => replicas),
     after: loadOf(broker.brokerId, (each) => targets.get(nameOf(each)) ?? each.replicas),
   }));

@@ -2,8 +2,8 @@
 import { FlotillaError } from '../base/errors.ts';
 import type { Admin, BalancerStatus, CallOptions } from '../client/index.ts';
 
-/** The errors that mean "no status now": a release without a balancer, a controller election, or a user without the right to see it. */
-const UNAVAILABLE_CODES = ['UNSUPPORTED_VERSION', 'NOT_CONTROLLER', 'CLUSTER_AUTHORIZATION_FAILED'];
+/** The errors that mean "no status now": a controller election, or a user without the right to see it. */
+const UNAVAILABLE_CODES = ['NOT_CONTROLLER', 'CLUSTER_AUTHORIZATION_FAILED'];
 
 /** Fetches the balancer's status. Returns undefined if it cannot be read at present, or not by this user. */
 export async function readBalancerStatus(admin: Admin, call: CallOptions): Promise<BalancerStatus | undefined> {

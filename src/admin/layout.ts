@@ -13,7 +13,7 @@ const MAX_CONCURRENT_TOPICS = 8;
 /** A snapshot of the cluster's brokers, and of where each partition's replicas are. */
 export interface Layout {
   readonly brokers: readonly BrokerInfo[];
-  /** The brokers' disks and limits. Empty if the controller runs a release that does not know them. */
+  /** The brokers' disks and limits. Empty if the balancer's status cannot be read. */
   readonly capacities: readonly BrokerCapacity[];
   readonly partitions: readonly LayoutPartition[];
 }

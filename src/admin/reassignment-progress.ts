@@ -12,18 +12,10 @@ export async function reassignmentProgress(admin: Admin, call: CallOptions) {
   return ongoing.map((each) => stateOf(each, groups.get(nameOf(each)), sizes.get(`${each.topicId}/${each.partition}`)?.bytes));
 }
 
-/** Maps each status of a replica move to the phrase that the deprecated output fields `step` and `state` use for it. */
-const deprecatedWords = {
-  'no-leader': 'waits for a leader',
-  pending: 'is about to',
-  'receiving-snapshot': 'gets a snapshot',
-  'catching-up': 'catches up',
-  'changing-voters': 'changes its voters',
-} as const;
+export const moveStatuses = ['no-leader', 'pending', 'receiving-snapshot', 'catching-up', 'changing-voters'] as const;
 
-/** The stage that a replica move has reached, such as `catching-up`. */
-type MoveStatus = keyof typeof deprecatedWords;
-export const moveStatuses = Object.keys(deprecatedWords) as MoveStatus[];
+/** The stage that a replica move has reached. */
+type MoveStatus = (typeof moveStatuses)[number];
 
 /** The progress of a replica that a reassignment is adding to a partition. */
 interface AddingReplica {
@@ -50,16 +42,7 @@ function stateOf(reassignment: OngoingReassignment, group: RaftGroupDescription 
       const own = membership === 'learner' ? (state === 'snapshot' ? 'receiving-snapshot' : 'catching-up') : status;
       return { brokerId, share: length <= 0 ? 1 : Math.max(0, 1 - behind / length), behind, status: own };
     });
-  return {
-    ...reassignment,
-    bytes,
-    addingReplicas,
-    status,
-    /** @deprecated Use `addingReplicas`. */
-    newcomers: addingReplicas.map(({ status: own, ...replica }) => ({ ...replica, state: deprecatedWords[own] })),
-    /** @deprecated Use `status`. */
-    step: deprecatedWords[status],
-  };
+  return { ...reassignment, bytes, addingReplicas, status };
 }
 
 /** Whether the reassignment changes the list of brokers. If it only replaces a replica in place, canceling would just restart it. */

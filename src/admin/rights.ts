@@ -18,7 +18,7 @@ export interface Caller {
   readonly host: string;
   /**
    * The brokers' opaque record of the login: the groups of its token, and which removals of users came before it. It is not a credential.
-   * Absent without an authorizer, below feature level 13, and in what an earlier release stored.
+   * Absent without an authorizer, and in what an earlier release stored.
    */
   readonly stamp?: string | undefined;
 }
@@ -174,7 +174,7 @@ export class Rights {
     return 'allowed';
   }
 
-  /** Whether ACLs on secrets, paths and cloud identities apply. That requires an authorizer and feature level 13. */
+  /** Whether ACLs on secrets, paths and cloud identities apply. That requires an authorizer. */
   async hasGrants(signal: AbortSignal): Promise<boolean> {
     return (await this.#checkOwner(signal)).hasGrants;
   }

@@ -17,7 +17,7 @@ const watched = new WeakMap<Abortable, SignalTasks>();
 
 /**
  * Calls `run` when the signal fires, and returns a function that cancels this. Check first that the signal has not fired yet.
- * All tasks for a signal share one listener, because adding a listener takes linear time and Node 20 warns about more than ten.
+ * All tasks for a signal share one listener, because adding a listener takes linear time.
  */
 export function onAbort(signal: Abortable, run: () => void): () => void {
   let entry = watched.get(signal);

@@ -3,6 +3,7 @@ import type { MoveReason } from './move-reasons.ts';
 
 /** The broker setting that holds the {@link BalancerMode}. */
 export const BALANCER_MODE = 'flotilla.balancer.mode';
+export const DEFAULT_BALANCER_MODE = 'full';
 
 export const balancerModes = ['full', 'repair', 'off'] as const;
 
@@ -87,7 +88,7 @@ export interface BrokerCapacity {
   readonly replicas: number;
   /** The broker's `flotilla.broker.replicas.max`. Undefined until the broker has reported it. */
   readonly maxReplicas: number | undefined;
-  /** The use of the broker's disk. Undefined until the broker has reported it, which a release below feature level 17 never does. */
+  /** The use of the broker's disk. Undefined until the broker has reported it. */
   readonly disk: DiskUsage | undefined;
 }
 

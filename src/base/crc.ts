@@ -7,8 +7,8 @@ const DIGIT_BITS = 4;
 const DIGIT_MASK = (1 << DIGIT_BITS) - 1;
 
 /** Table s maps a byte to its effect on the checksum when s more bytes follow it. The tables are consecutive, with 256 entries each. */
-export function slicingTables(polynomial: number, slices: number): Int32Array {
-  const tables = new Int32Array(slices * 256);
+function slicingTables(polynomial: number): Int32Array {
+  const tables = new Int32Array(SLICES * 256);
   for (let byte = 0; byte < 256; byte++) {
     let crc = byte;
     for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ polynomial : crc >>> 1;
@@ -48,7 +48,7 @@ export class Crc {
 
   /** `polynomial` is the CRC's generator polynomial, with its bits reversed. */
   constructor(polynomial: number) {
-    this.#tables = slicingTables(polynomial, SLICES);
+    this.#tables = slicingTables(polynomial);
   }
 
   /** Returns the unsigned checksum of `bytes[start, end)`. `seed` is the checksum of the preceding bytes. */

@@ -51,6 +51,6 @@ export function oidOf({ content }: DerElement): string {
   return [top, joined - top * 40n, ...rest].join('.');
 }
 
-export function unsignedOf(bytes: Uint8Array): number {
+function unsignedOf(bytes: Uint8Array): number {
   return bytes.reduce((number, byte) => number * 256 + byte, 0);
 }

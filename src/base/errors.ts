@@ -180,7 +180,7 @@ export const ErrorCodes = {
   FENCED_LEADER_EPOCH: { code: 74, retriable: true },
   /** The client knows a newer leader than the broker does. Clients retry. */
   UNKNOWN_LEADER_EPOCH: { code: 75, retriable: true },
-  /** The codec is not available. gzip and zstd come with Node. Register lz4 or snappy with the `codecs` option. */
+  /** The codec is unknown, or its package does not load on this machine. The message says what to do. */
   UNSUPPORTED_COMPRESSION_TYPE: { code: 76, retriable: false },
   /** The leader was just elected and does not know yet what is committed. Clients retry. */
   OFFSET_NOT_AVAILABLE: { code: 78, retriable: true },

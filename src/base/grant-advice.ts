@@ -1,7 +1,6 @@
 /** Builds the advice in an authorization error: the `flotilla acl` command that grants the missing right. */
 
 import { quotedCommand } from './command-line.ts';
-import { groupBy } from './lists.ts';
 
 export interface MissingRight {
   readonly principal: string;
@@ -26,10 +25,10 @@ export function grantAdvice(right: MissingRight, isDenied: boolean): string {
  * resources are combined into one command only if they lack the same operations.
  */
 export function adviceToGrant(principal: string, rights: readonly Omit<MissingRight, 'principal'>[]): string {
-  const byResource = groupBy(rights, resourceOf);
+  const byResource = Map.groupBy(rights, resourceOf);
   const operationsOn = (resource: string) => (byResource.get(resource) ?? []).map(({ operation }) => operation).join(',');
   const commands = Array.from(
-    groupBy(byResource.keys(), operationsOn),
+    Map.groupBy(byResource.keys(), operationsOn),
     ([operations, resources]) => quotedCommand`flotilla acl add ${ruleOf(principal, operations, resources)}`,
   );
   return `To grant ${rights.length === 1 ? 'it' : 'them'}, run ${commands.join(' and ')}.`;

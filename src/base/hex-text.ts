@@ -1,16 +1,15 @@
 /** Converts between bytes and hexadecimal text. */
 
-const pair = (byte: number): string => byte.toString(16).padStart(2, '0');
-
+/** Formats bytes as pairs of digits with a space between them. */
 export function toHex(bytes: Uint8Array): string {
-  return Array.from(bytes, pair).join(' ');
+  return bytes.toHex().replaceAll(/..(?!$)/g, '$& ');
 }
 
 /** Parses hex bytes. It accepts spaces, colons, commas, either case and `0x`, and returns undefined for anything incomplete. */
 export function fromHex(text: string): Uint8Array | undefined {
   const words = text.split(/[\s:,]+/).map((word) => word.replace(/^0x/i, ''));
   if (words.some((word) => word.length % 2 === 1 || /[^\da-f]/i.test(word))) return undefined;
-  return Uint8Array.from(words.join('').match(/../g) ?? [], (digits) => Number.parseInt(digits, 16));
+  return Uint8Array.fromHex(words.join(''));
 }
 
 /** Formats lines of position, bytes and printable characters, like `hexdump -C`. */

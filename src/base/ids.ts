@@ -5,7 +5,6 @@
  * - Voters are replica ids. The metadata quorum assigns them and never reuses one. Each is bound to (brokerId, directoryId).
  * - A directory id is generated when a data directory is formatted, so a wiped disk cannot vote under its old identity (hazard B14).
  */
-import { hex } from './bytes.ts';
 import { FlotillaError } from './errors.ts';
 
 declare const brand: unique symbol;
@@ -112,11 +111,11 @@ const TOPIC_ID_BYTES = 16;
 export function topicIdFromBytes(bytes: Uint8Array): TopicId {
   if (bytes.length !== TOPIC_ID_BYTES)
     throw new FlotillaError('INVALID_REQUEST', `A topic id must have 16 bytes, but this one has ${bytes.length}.`);
-  return hex(bytes) as TopicId;
+  return bytes.toHex() as TopicId;
 }
 
 export function topicIdToBytes(topicId: TopicId): Uint8Array {
   const bytes = new Uint8Array(TOPIC_ID_BYTES);
-  for (let at = 0; at < TOPIC_ID_BYTES; at++) bytes[at] = Number.parseInt(topicId.slice(at * 2, at * 2 + 2), 16);
+  bytes.setFromHex(topicId);
   return bytes;
 }

@@ -72,11 +72,6 @@ const BROKER_EVENTS: LogEvents = {
   /** The broker finished transferring leadership during shutdown. `left` is the number of partitions that it still leads. */
   'broker.handed-over': ['info'],
   /**
-   * The cluster's feature level is too low for `broker.machine` or `broker.processes`. Start the broker without them, upgrade all brokers,
-   * run `flotilla feature upgrade`, and set them again.
-   */
-  'broker.machine-too-early': ['error'],
-  /**
    * This broker refused a caller that could not prove that it is a broker. If the caller is one of your brokers, follow the advice in
    * `reason`.
    */
@@ -117,8 +112,6 @@ const BROKER_EVENTS: LogEvents = {
   'certificates.not-loaded': ['warn'],
   /** A state machine's checkpoint does not match its checksum, so the state is rebuilt from the log. Check the disk. */
   'checkpoint.damaged': ['error'],
-  /** The native library for checksums does not load, so the broker computes them in JavaScript. `reason` says what to install. */
-  'checksums.slow': ['warn'],
   /** Compaction could not remove the files of a segment that it did not finish. The next start removes them. */
   'cleaning.output-not-removed': ['warn'],
   /** Compaction could not remove the segments that it replaced. The next start removes them. */
@@ -149,8 +142,6 @@ const BROKER_EVENTS: LogEvents = {
    * `flotilla.job.id.window.ms=0`.
    */
   'compaction.waiting-for-jobs': ['warn'],
-  /** The native library for lz4 or snappy does not load, so that codec runs in JavaScript. `advice` has the cause, and what to install. */
-  'compression.slow': ['warn'],
   /** Dynamic settings changed on this broker. Each field is a key with its new value and source. */
   'config.changed': ['info'],
   /** The configuration contains Kafka settings that have no effect in Flotilla. `reason` lists them with their replacements. */
@@ -210,6 +201,8 @@ const BROKER_EVENTS: LogEvents = {
   'controller.decision-failed': ['info'],
   /** The metadata quorum was recovered without this broker. The broker deletes its old replica and follows the new quorum. */
   'controller.left-behind': ['warn'],
+  /** The controller migrated the metadata of an earlier release. `fromLevel` is the feature level that it found. */
+  'controller.migrated': ['info'],
   /** This broker opened its replica of the metadata log. */
   'controller.opened': ['info'],
   /** This broker left the metadata quorum and deleted its replica of the metadata log. */
@@ -281,11 +274,6 @@ const BROKER_EVENTS: LogEvents = {
    */
   'group.assignment-too-large': ['error'],
   /**
-   * A Kafka client tried to join a group, but the cluster's feature level is too low. When all brokers are upgraded, run `flotilla feature
-   * upgrade`.
-   */
-  'group.classic-members-refused': ['warn'],
-  /**
    * A client-side assignor returned no valid assignment in time, so the coordinator used the uniform assignor. In a group that shares
    * tasks, it asks another member instead. `why` has the cause.
    */
@@ -325,11 +313,6 @@ const BROKER_EVENTS: LogEvents = {
   'identify.failed': ['debug'],
   /** The users in `flotilla.initial.users` could not be added. The broker retries every second. */
   'initial-users.failed': ['warn'],
-  /**
-   * The users in `flotilla.initial.users` cannot be added at the current feature level. Run `flotilla feature upgrade` on a listener that
-   * needs no password.
-   */
-  'initial-users.waiting': ['warn'],
   /**
    * The broker closed a Kafka client's connection, for example after a malformed or unsupported request, a missing or expired login, or a
    * refused batch with `acks=0`. See `why`.
@@ -995,8 +978,6 @@ const STREAMS_EVENTS: LogEvents = {
   'streams.topology-changed': ['warn'],
   /** Processed records of a repartition topic could not be deleted. Check the right `delete` on it. */
   'streams.trim-failed': ['warn'],
-  /** Instances of an older release run the application. This one gets tasks when the last of them has stopped. */
-  'streams.upgrade-waiting': ['warn'],
   /**
    * A close has cut off `calls` async calls of a task, or its commit if `isCommitted` is false. The task's next owner does that work again.
    * Raise `deadlineMs` if calls need more time.
@@ -1074,8 +1055,6 @@ const SDK_EVENTS: LogEvents = {
   'partitions.lost': ['warn'],
   /** These partitions are moving to another member. Pending records can be finished and acknowledged for `graceMs`. */
   'partitions.revoking': ['info'],
-  /** A queue's broker is of an earlier release, and lacks the worker's safe defaults. Upgrade it. */
-  'queue.broker-outdated': ['warn'],
   /** A queue's handler threw after it had ended its record with `ack`, `release`, `postpone` or `reject`. That outcome stands. */
   'queue.error-ignored': ['warn'],
   /** A group without a queue was paused. Check that the name is the group's, and not the topic's. */

@@ -1,5 +1,5 @@
 /** The messages of OAuth's client credentials grant (RFC 6749, section 4.4). The caller sends the request and words the errors. */
-import { toBase64 } from './base64.ts';
+import { TextEncoder } from './text-codecs.ts';
 
 /** A client's credentials, and the token that it asks for. */
 export interface OAuthClient {
@@ -82,8 +82,6 @@ function classifyFailure(status: number): TokenFailure {
   return [400, 401, 403].includes(status) ? 'refused' : 'wrong-url';
 }
 
-/** Gets the UTF-8 bytes from `encodeURIComponent`, because this folder cannot use TextEncoder. */
 function utf8ToBase64(text: string): string {
-  const bytes = encodeURIComponent(text.toWellFormed()).match(/%..|./g) ?? [];
-  return toBase64(Uint8Array.from(bytes, (each) => (each.length === 1 ? each.charCodeAt(0) : Number.parseInt(each.slice(1), 16))));
+  return new TextEncoder().encode(text).toBase64();
 }

@@ -15,6 +15,7 @@ const YEAR_LAST = /^(\d\d?)[-/.](\d\d?)[-/.](\d{4})\b/;
 
 /** Returns the offset of local time from UTC at the given time. Both are in milliseconds. */
 export type OffsetAt = (timeMs: number) => number;
+/** Asks Date, because Temporal takes a POSIX zone such as `TZ=JST-9` for UTC. */
 const localOffset: OffsetAt = (timeMs) => -new Date(timeMs).getTimezoneOffset() * 60_000;
 
 /**

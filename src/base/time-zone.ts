@@ -8,28 +8,25 @@ const KEPT_PERIODS = 1_000;
 const MAX_TIME_MS = 8.64e15;
 
 export class TimeZone {
-  readonly #textAt: (timeMs: number) => string;
+  /** The zone's canonical name. Undefined for UTC, for which loading several megabytes of zones would be a waste. */
+  readonly #name: string | undefined;
   /**
    * For one cache period (a UTC day), returns the zone's offsets at its start and its end, and the moment at which the offset changes. The
-   * result is cached, because a call to Intl takes microseconds.
+   * result is cached, because a call to Temporal takes a microsecond.
    */
   readonly #period = cached(KEPT_PERIODS, (number: number) => {
-    let earlyMs = number * PERIOD_MS - 1;
-    let changeMs = (number + 1) * PERIOD_MS - 1;
-    const before = this.#ask(earlyMs);
-    const after = this.#ask(changeMs);
-    while (before !== after && changeMs - earlyMs > 1) {
-      const middleMs = earlyMs + Math.floor((changeMs - earlyMs) / 2);
-      if (this.#ask(middleMs) === before) earlyMs = middleMs;
-      else changeMs = middleMs;
-    }
-    return { before, after, changeMs };
+    if (this.#name === undefined) return { before: 0, after: 0, changeMs: 0 };
+    const start = zonedTime(number * PERIOD_MS - 1, this.#name);
+    const end = zonedTime((number + 1) * PERIOD_MS - 1, this.#name);
+    const change = start.offsetNanoseconds === end.offsetNanoseconds ? null : start.getTimeZoneTransition('next');
+    return { before: start.offsetNanoseconds / 1e6, after: end.offsetNanoseconds / 1e6, changeMs: (change ?? end).epochMilliseconds };
   });
 
   /** @throws RangeError if there is no such zone */
   constructor(timeZone: string) {
-    // Avoid Intl for UTC, because its first use loads several megabytes.
-    this.#textAt = timeZone === 'UTC' ? () => 'GMT' : zoneNamer(timeZone, 'longOffset');
+    if (timeZone === 'UTC') return;
+    // Intl resolves old names that Temporal lacks, such as Java's PST.
+    this.#name = zonedTime(0, new Intl.DateTimeFormat('en-US', { timeZone }).resolvedOptions().timeZone).timeZoneId;
   }
 
   offsetAt(timeMs: number): number {
@@ -45,17 +42,19 @@ export class TimeZone {
     }
     return undefined;
   }
-
-  #ask(timeMs: number): number {
-    const [, sign, hours = 0, minutes = 0, seconds = 0] = /([+-])(\d+):(\d+)(?::(\d+))?/.exec(this.#textAt(timeMs)) ?? [];
-    const sizeMs = (Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds)) * 1_000;
-    return sign === '-' ? 0 - sizeMs : sizeMs;
-  }
 }
 
-/** Returns a function that gives the zone's name or offset at a time, as text. @throws RangeError if there is no such zone */
-export function zoneNamer(timeZone: string, timeZoneName: 'long' | 'longOffset'): (ms: number) => string {
-  const { format } = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName, day: 'numeric' });
+function zonedTime(timeMs: number, timeZone: string): Temporal.ZonedDateTime {
+  return Temporal.Instant.fromEpochMilliseconds(clamped(timeMs)).toZonedDateTimeISO(timeZone);
+}
+
+function clamped(timeMs: number): number {
+  return Math.max(-MAX_TIME_MS, Math.min(MAX_TIME_MS, timeMs));
+}
+
+/** Returns a function that gives the zone's English name at a time. @throws RangeError if there is no such zone */
+export function zoneNamer(timeZone: string): (ms: number) => string {
+  const { format } = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'long', day: 'numeric' });
   // Format the day with the zone's name, and strip the day. That is three times as fast as formatToParts.
-  return (ms) => format(Math.max(-MAX_TIME_MS, Math.min(MAX_TIME_MS, ms))).replace(/^\d+(?:,| at)? /, '');
+  return (ms) => format(clamped(ms)).replace(/^\d+(?:,| at)? /, '');
 }

@@ -8,6 +8,8 @@ import type { BalancerReport } from '../base/balancer-status.ts';
 import { FlotillaError, messageOf, once } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
 import type { RegisteredProcess } from '../controller/formation.ts';
+import { cannotJoinError } from '../controller/migration.ts';
+import { isBelowFloor } from '../metadata/feature-levels.ts';
 import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
 import { MetadataStore } from '../metadata/view.ts';
 import type { Replica } from '../raft/types.ts';
@@ -24,7 +26,8 @@ import { Lifecycle } from './assembly/parts.ts';
 import { listenersForBrokers } from './config/broker-listeners.ts';
 import type { BrokerConfig } from './config/config.ts';
 import type { Scrubber } from './maintenance/scrubber.ts';
-import { type DataDirectory, identifyHandler, openDataDirectory, type Requester } from './membership/data-directory.ts';
+import { type DataDirectory, openDataDirectory } from './membership/data-directory.ts';
+import { identifyHandler, type Requester } from './membership/identify.ts';
 import { transferUntilJoined, transferWhileUnregistered } from './membership/leader-transfer.ts';
 import { type Readiness, readinessOf } from './membership/readiness.ts';
 import type { Observation } from './metrics/observation.ts';
@@ -66,7 +69,7 @@ export interface Broker {
 
 /**
  * Locks the data directory, opens the listeners and resolves. The rest of the startup runs in the background, because a new cluster forms
- * only when all its voters are listening (see {@link Broker.ready}). Throws DATA_DIRECTORY or LISTENER.
+ * only when all its voters are listening (see {@link Broker.ready}). Throws DATA_DIRECTORY, LISTENER or UNSUPPORTED_VERSION.
  */
 export async function startBroker(given: BrokerOptions): Promise<Broker> {
   const metadata = new MetadataStore();
@@ -318,15 +321,22 @@ class RunningBroker implements Broker {
     this.#removed.resolve();
   }
 
-  /** Resolves when this broker's metadata contains its own registration, which proves that the metadata is at least that recent. */
-  #joined({ assemblyContext: { metadata, storage } }: Assembly, signal: AbortSignal): Promise<void> {
+  /**
+   * Resolves when this broker's metadata contains its own registration, which proves that the metadata is at least that recent. Ends the
+   * process if that is below the floor, because only a controller of an earlier release registers brokers there.
+   */
+  async #joined({ assemblyContext: { metadata, storage } }: Assembly, signal: AbortSignal): Promise<void> {
     const isMember = (image: MetadataImage) => {
       const own = image.brokers.get(this.brokerId);
       // Compare the directory id too. Two directories can have the same incarnation (startup number), and replayed metadata may describe an
       // earlier broker with this id.
       return own?.incarnation === storage.incarnation && own.directoryId === this.#listening.dataDirectory.directoryId && !own.fenced;
     };
-    return until(metadata, isMember, signal);
+    await until(metadata, isMember, signal);
+    if (!isBelowFloor(metadata.image)) return;
+    const refusal = cannotJoinError('The controller', metadata.image.featureLevel);
+    this.#listening.options.fatal(refusal);
+    throw refusal;
   }
 
   async #stop(deadlineMs: number): Promise<void> {

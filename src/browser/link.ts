@@ -54,8 +54,6 @@ export class Link {
   }
 
   async socket(path: string, query: object): Promise<WebSocket> {
-    if (typeof WebSocket === 'undefined')
-      throw new FlotillaError('UNSUPPORTED_VERSION', 'This runtime has no WebSocket. Use Node 22 or later.');
     const authorization = await this.#authorization();
     const login = authorization && btoa(authorization).replaceAll('+', '-').replaceAll('/', '_').replaceAll('=', '');
     const protocols = ['flotilla', ...(login ? [`flotilla.authorization.${login}`] : [])];

@@ -1,9 +1,8 @@
-/** Connects the SDK's client for the command line: with all codecs, no log except for waits and skips, and errors that refer to flags. */
+/** Connects the SDK's client for the command line: with no log except for waits and skips, and errors that refer to flags. */
 import { NO_ROOM_FOR_CONNECTION } from '../base/connection-usage.ts';
 import { silentLogger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { type Client, type ClientLogger, connect } from '../client/index.ts';
-import { nativeCompressions } from '../platform/compression/native.ts';
 import type { Access } from './access/access.ts';
 
 /** Connects to the cluster. `notify` gets notes for the user. Throws BROKER_NOT_AVAILABLE with the addresses, or a TLS or login error. */
@@ -21,7 +20,6 @@ export async function connectCluster(
       clientId,
       administrator: true,
       signal,
-      codecs: nativeCompressions,
       logger: waitLogger(notify),
     });
   } catch (error) {

@@ -2,7 +2,7 @@
  * The entry point of the command line. Only the command tree is imported up front. Everything else is imported when a command runs, so that
  * `flotilla --help` and a broker's start load no more than they need.
  */
-import nodeModule from 'node:module';
+import { enableCompileCache } from 'node:module';
 import { cacheDirectory } from './bundle/cache.ts';
 import type { Streams } from './io.ts';
 import type { Connect } from './session.ts';
@@ -19,7 +19,7 @@ export async function runLoaded(argv: readonly string[]): Promise<never> {
   stderr.on('error', () => {}); // If stderr fails, there is nowhere to report it.
   const code = await execute(argv, { stdin, stdout, stderr, env }, connectSdk, (interrupt) => {
     for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, interrupt);
-    // Brokers of `flotilla dev`, and commands that bin/flotilla.js started, stop when their parent dies.
+    // The brokers and the worker of `flotilla dev` stop when their parent dies.
     if (process.connected === false) interrupt();
     else process.once('disconnect', interrupt);
     onSecondInterrupt(() => {
@@ -64,10 +64,9 @@ async function connectSdk(...to: Parameters<Connect>) {
   return connectCluster(...to);
 }
 
-// Node 22 has no `import.meta.main`.
-if (import.meta.main ?? process.argv[1] === import.meta.filename) {
+if (import.meta.main) {
   const cache = cacheDirectory();
-  // Enable Node's compile cache (since 22.1) in our private folder. The default one is shared, so another user could put code there.
-  if (cache !== undefined) nodeModule.enableCompileCache?.(cache);
+  // Enable Node's compile cache in our private folder. The default one is shared, so another user could put code there.
+  if (cache !== undefined) enableCompileCache(cache);
   await run(process.argv.slice(2));
 }

@@ -4,7 +4,6 @@ import { type Environment, silentLogger } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { notReady, READY, type Status } from '../base/status.ts';
 import { type BackgroundCompression, CompressionTable } from '../record/compression.ts';
-import { crc32c } from '../record/crc32c.ts';
 import type { Crc32c } from '../record/types.ts';
 import type { Connect } from '../rpc/types.ts';
 import { Admin } from './admin/admin.ts';
@@ -50,10 +49,10 @@ export interface ClientPlatform {
   readonly confidential?: boolean | undefined;
   /** The available compression codecs. Default: none. */
   readonly compression?: CompressionTable | undefined;
-  /** @internal The codec for `compression: 'auto'`. Default: zstd, or else gzip, from `compression`, on this thread. */
+  /** @internal The codec for `compression: 'auto'`. Default: zstd from `compression`, on this thread. */
   readonly autoCodec?: BackgroundCompression | undefined;
-  /** Computes batch checksums. Default: a JavaScript implementation. */
-  readonly crc32c?: Crc32c | undefined;
+  /** Computes batch checksums. */
+  readonly crc32c: Crc32c;
   /** The maximum size of one decompressed batch, in bytes. Default: 256 MiB. */
   readonly maxDecompressedBytes?: number | undefined;
   /** Salts passwords for `admin.users.set`. If not set, that call fails. */
@@ -114,7 +113,7 @@ export class Client implements AsyncDisposable {
     const metadata = new MetadataCache(environment, channels, bootstrap, closing.signal, (address, error) =>
       observer.log.warn('broker.of-another-cluster', { address, advice: error.message }),
     );
-    const codecs = { compression, autoCodec, crc32c: platform.crc32c ?? crc32c, maxDecompressedBytes };
+    const codecs = { compression, autoCodec, crc32c: platform.crc32c, maxDecompressedBytes };
     for (const warning of warnings) observer.warnOnce(...warning);
     const tracing = openTelemetry && new Tracing(openTelemetry);
     const reach = new Reachability({ environment, channels, metadata, log: observer.log, closing: closing.signal });
@@ -317,7 +316,7 @@ export class Client implements AsyncDisposable {
    * ```
    * Processing survives broker failures. After `signal` or {@link close}, it commits the finished work, leaves the group and resolves.
    * @throws {@link RecordFailedError}; FlotillaError INVALID_REQUEST, INVALID_GROUP_ID, UNKNOWN_TOPIC_OR_PARTITION (an output topic),
-   *   MESSAGE_TOO_LARGE or INVALID_RECORD (a broker rejects an output), UNSUPPORTED_VERSION (the cluster has no transactions),
+   *   MESSAGE_TOO_LARGE or INVALID_RECORD (a broker rejects an output),
    *   INVALID_TRANSACTION_TIMEOUT, TRANSACTIONAL_ID_AUTHORIZATION_FAILED, CLOSED (the client is already closed), and any error that
    *   iterating a subscription throws
    */

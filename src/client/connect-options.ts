@@ -55,7 +55,7 @@ export interface ClientOptions {
 }
 
 export interface ConnectOptions extends ClientOptions {
-  /** Additional codecs, such as snappy and lz4 from their packages. gzip and zstd come with Node. */
+  /** Your own implementations of codecs. Each replaces the built-in codec of its name. */
   readonly codecs?: readonly Compression[] | undefined;
 }
 

@@ -1,11 +1,11 @@
-import { nodeCompressions, quickGzip, quickZstd } from '../platform/compression/codecs.ts';
-import { nativeCrc32c } from '../platform/crc32c.ts';
+import { allCompressions } from '../platform/compression/all.ts';
+import { quickZstd } from '../platform/compression/codecs.ts';
+import { crc32c } from '../platform/crc32c.ts';
 import { nodeCryptography as cryptography } from '../platform/cryptography.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import { nodeAsyncContexts } from '../platform/process/async-context.ts';
 import { openChannel, processWarnings } from '../platform/process/diagnostics.ts';
 import { CompressionTable } from '../record/compression.ts';
-import { zstdInJavaScript } from '../record/zstd/frames.ts';
 import { clientConnect } from '../rpc/single-stream/channel.ts';
 import { Client } from './client.ts';
 import { type ConnectOptions, checkConnect } from './connect-options.ts';
@@ -22,8 +22,8 @@ import { type ConnectOptions, checkConnect } from './connect-options.ts';
  */
 export async function connect(options: ConnectOptions): Promise<Client> {
   const { codecs = [], tls } = checkConnect(options);
-  const compression = new CompressionTable([...nodeCompressions, ...codecs], [zstdInJavaScript]);
-  const batches = { compression, autoCodec: quickZstd ?? quickGzip, crc32c: nativeCrc32c };
+  const compression = new CompressionTable([...allCompressions, ...codecs]);
+  const batches = { compression, autoCodec: quickZstd, crc32c };
   const transport = { connect: clientConnect(tls), confidential: tls !== undefined };
   return Client.open(
     {

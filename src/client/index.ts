@@ -184,7 +184,6 @@ export type { DecodedBatch, KafkaFetch } from './consumer/kafka-fetch.ts';
 export type { Isolation } from './consumer/offsets.ts';
 export type { ConsumerOptions, ConsumerRecordOf, OffsetRange, TopicToRead } from './consumer/options.ts';
 export { OffsetOutOfRangeError } from './consumer/out-of-range.ts';
-export type { BrokerAnswer, HeldPartition, OperateOptions, OperateTopicOptions, PartitionCondition, Place, Where } from './deprecated.ts';
 export type { AssignableMember, Assignor, GroupAssignment, GroupedPartition, MemberAssignment } from './group/assignor.ts';
 export { PartialCommitError } from './group/commits.ts';
 export type { RebalanceEvent } from './group/ownership.ts';

@@ -47,6 +47,8 @@ export * from './api/shares.ts';
 export type * from './api/signals.ts';
 export * from './api/sockets.ts';
 export type * from './api/system.ts';
+/** @internal for the file source */
+export { markedEncoding } from './api/text.ts';
 export type * from './api/verify.ts';
 export * from './api/web.ts';
 export { readKeys } from './config/reader.ts';

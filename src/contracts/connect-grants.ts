@@ -28,7 +28,7 @@ export interface ListedUse {
 
 /** The secrets, paths and cloud identities that the connectors use, each with the reason why it is allowed or refused. */
 export interface GrantList {
-  /** True if grants are enforced. It is false without an authorizer and below feature level 13, and `uses` is then empty. */
+  /** True if grants are enforced. It is false without an authorizer, and `uses` is then empty. */
   readonly enforced: boolean;
   /** True if the cluster lets everyone use secret placeholders and cloud identities without a grant. */
   readonly open_placeholders: boolean;

@@ -1,7 +1,7 @@
 /**
  * A source's stale tables: those that have changed without change events, so that their copies may be wrong. Each is stored as the offset
  * of a source partition with the member `stale`, such as `{"server":"shop","stale":"public.orders"}`. The partition with the member
- * `resyncs` has the running resync and the latest commands. Earlier releases leave both alone.
+ * `resyncs` has the running resync and the latest commands.
  *
  * The worker keeps a {@link StaleSummary} of these offsets in the status topic, under the key `["stale", CONNECTOR]`. It stays there while
  * the connector is stopped or has failed, so the status and the health report need not read the offsets.

@@ -437,7 +437,7 @@ export interface SqlCatalog {
     readonly statement: string;
     readonly state: QueryState;
     readonly error: string | null;
-    /** The principal with whose rights the query runs. Older workers omit it. */
+    /** The principal with whose rights the query runs. */
     readonly owner?: string | undefined;
     /** The query's statistics, which are up to 5 seconds old. `failed` counts rows since each task last started. */
     readonly lag: number;

@@ -39,7 +39,7 @@ export interface StoreHealth extends TierSizes {
    * if its last check found something missing.
    */
   readonly backupVerifiedAgeMs?: number | undefined;
-  /** The places that restored topics came from. Undefined if an earlier release has answered. */
+  /** The places that restored topics came from. */
   readonly oldStores?: readonly OldStoreUse[] | undefined;
 }
 

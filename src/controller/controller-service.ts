@@ -21,7 +21,6 @@ import {
   Controller as Service,
 } from '../gen/flotilla/v1/controller_pb.ts';
 import { encodeImage } from '../metadata/checkpoint.ts';
-import { MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
 import { ALL_ROLES, type MetadataView } from '../metadata/image.ts';
 import { metadataMachine } from '../metadata/machine.ts';
 import { metadataCodec } from '../metadata/records.ts';
@@ -100,8 +99,7 @@ function otherCluster(
   { clusterId }: ControllerServiceOptions,
   caller: { readonly brokerId: number; readonly clusterId: string },
 ): FlotillaError | undefined {
-  // An empty cluster id is accepted, because earlier releases do not send one.
-  if (caller.clusterId === '' || caller.clusterId === clusterId) return undefined;
+  if (caller.clusterId === clusterId) return undefined;
   const what = `Broker ${caller.brokerId} belongs to cluster ${caller.clusterId}, but this broker belongs to ${clusterId}`;
   return new FlotillaError('INCONSISTENT_CLUSTER_ID', `${what}. Correct the addresses in controller.quorum.voters.`);
 }
@@ -162,8 +160,7 @@ function heartbeatFromWire(request: BrokerHeartbeatRequest) {
     })),
     stopping: request.stopping,
     metadataIndex: Number(request.metadataIndex),
-    // Releases that do not send this field support levels up to MOVING_REPLICAS_LEVEL.
-    maxFeatureLevel: request.maxFeatureLevel === 0 ? MOVING_REPLICAS_LEVEL : request.maxFeatureLevel,
+    maxFeatureLevel: request.maxFeatureLevel,
     load: request.load && {
       weight: request.load.weight,
       partitions: request.load.partitions,
@@ -258,6 +255,9 @@ class MetadataStream implements StreamReceiver<FollowMetadataRequest> {
     const log = replica()?.log;
     if (log === undefined || metadata.image.index - this.#next >= CHECKPOINT_LAG || this.#next < log.firstReplicableIndex)
       return this.#checkpoint();
+    // The log of an old cluster begins below the floor. An old release that is started by mistake could replay that part and open its
+    // partitions, whereas it refuses a checkpoint at once.
+    if (this.#next === 1 && metadata.image.clusterId !== undefined && !metadata.image.isFormedWithBalancer) return this.#checkpoint();
     const read = await log.readEntries(this.#next, FOLLOW_MESSAGE_BYTES);
     if (read[0]?.index !== this.#next) return this.#checkpoint();
     const { index: commit } = metadata.image;

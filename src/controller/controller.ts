@@ -8,14 +8,15 @@ import { runInSlices, type Sliced } from '../base/effort.ts';
 import { type Environment, type Logger, randomBelow, type StateStore, type Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type BrokerId, type ClusterId, randomUuid, type TopicId } from '../base/ids.ts';
-import { FEATURE_LEVEL, OPERATIONS_LEVEL } from '../metadata/feature-levels.ts';
+import { pause } from '../base/pause.ts';
+import { FEATURE_LEVEL, isBelowFloor } from '../metadata/feature-levels.ts';
 import type { BrokerRegistration, MetadataDelta, MetadataImage, TopicImage } from '../metadata/image.ts';
 import { metadataMachine } from '../metadata/machine.ts';
 import { firstFreeProducerId } from '../metadata/producer-ids.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import type { MetadataStore } from '../metadata/view.ts';
 import { StateMachineRuntime } from '../rsm/runtime.ts';
-import type { Operation, StateMachineReplica } from '../rsm/types.ts';
+import type { Committed, Operation, StateMachineReplica } from '../rsm/types.ts';
 import { checkRoom } from './balancer/admission.ts';
 import { Balancer, type BalancerSettings } from './balancer/balancer.ts';
 import { reportedLimits } from './balancer/capacity.ts';
@@ -26,7 +27,8 @@ import { laggingRecords } from './lagging.ts';
 import { rackMoves } from './leader-racks.ts';
 import { LeaderBalancer, settledBrokers, type TransferLeadership } from './leader-return.ts';
 import { LeaderSpread, preferenceRecords } from './leader-spread.ts';
-import { operationRecords } from './operations.ts';
+import { isMajorityUpgraded, migrationRecords, migrationRefusal } from './migration.ts';
+import { type OperationInput, operationRecords } from './operations.ts';
 import type { PlannedMove } from './planner/types.ts';
 import { checkPartitions, checkTopicName, collidingTopic } from './policy.ts';
 import { lostControllerRecords, type MetadataReplica, QuorumMembers } from './quorum-members.ts';
@@ -91,6 +93,7 @@ export interface QuorumControllerOptions {
   /** Throws INVALID_CONFIG for an unknown key or an invalid value. `before` holds the previous settings, whose unknown keys may stay. */
   readonly validateTopicConfig: (configs: ReadonlyMap<string, string>, before?: ReadonlyMap<string, string>) => void;
   readonly validateBrokerConfigs: ValidateBrokerConfigs;
+  readonly validateFeatureLevel?: OperationInput['validateFeatureLevel'];
   /** Returns the extra records to commit when a topic is deleted. Not set if the cluster has no object store. */
   readonly tombstoneRecords?: ((image: MetadataImage, topic: TopicImage, atMs: number) => readonly MetadataRecord[]) | undefined;
   readonly transfer: TransferLeadership;
@@ -101,6 +104,8 @@ export interface QuorumControllerOptions {
   /** This broker and its advertised addresses. */
   readonly here: BrokerAddresses & { readonly brokerId: BrokerId };
   readonly identify: Identify;
+  /** Returns the known addresses of the other brokers. Before a migration, the controller asks each for its release. */
+  readonly peerAddresses: () => readonly string[];
   /** Called when the quorum's leader changes, or when this controller becomes active or inactive. */
   readonly leaderChanged?: () => void;
   /** Called when the replica has stopped permanently. The broker must exit and report the error. */
@@ -116,6 +121,7 @@ const LEADERS_PER_ENTRY = 10_000;
 const BALANCE_INTERVAL_MS = 5_000;
 /** Caps the tick interval so that a shortened session timeout takes effect soon. */
 const MAX_TICK_MS = 1_000;
+const MIGRATION_RETRY_MS = 200;
 
 /** The replicated state machine that holds the cluster's metadata image. */
 type Runtime = StateMachineRuntime<MetadataImage, MetadataRecord, MetadataDelta>;
@@ -144,6 +150,8 @@ export class QuorumController implements Controller {
   #isChoosingLeaders = false;
   /** True while the metadata still has the brokers' addresses from before this controller's own address changed. */
   #hasFormerAddresses = false;
+  /** True from its election until this controller has migrated the metadata of an earlier release. It decides nothing else meanwhile. */
+  #isMigrating = false;
   /** Aborts the controller's own operations when it stops leading. */
   #leading = new AbortController();
 
@@ -157,6 +165,8 @@ export class QuorumController implements Controller {
       name: METADATA_STATE,
       machine: metadataMachine,
       store: options.store,
+      // The earlier release cannot read this release's checkpoints, and must be able to start again until the migration is committed.
+      mayCheckpoint: (image) => !isBelowFloor(image),
       environment: options.environment,
       logger: options.logger,
       checksum: options.checksum,
@@ -165,7 +175,7 @@ export class QuorumController implements Controller {
         applied: ({ delta }) => options.metadata.publish(delta),
         restored: (image) => options.metadata.replace(image),
         activeChanged: (active) => {
-          if (active) controller.#begin();
+          if (active) controller.#takeOver();
           else controller.#end();
           options.leaderChanged?.();
         },
@@ -205,11 +215,19 @@ export class QuorumController implements Controller {
 
   /** True while this broker is the controller and ready to decide. */
   get active(): boolean {
-    return this.#runtime.active;
+    return this.#runtime.active && !this.#isMigrating;
   }
 
   get #runtime(): Runtime {
     return must(this.#loaded, 'open() has loaded the runtime');
+  }
+
+  /** Runs a decision on the newest image, and commits its records. Rejects with NOT_CONTROLLER unless this controller is active. */
+  #run<Response>(operation: Operation<MetadataImage, MetadataRecord, Response>, signal: AbortSignal): Promise<Committed<Response>> {
+    if (!this.#isMigrating) return this.#runtime.run(operation, signal);
+    return Promise.reject(
+      new FlotillaError('NOT_CONTROLLER', 'The controller is migrating the metadata of an earlier release. Try again.'),
+    );
   }
 
   async createTopic(request: CreateTopic, signal: AbortSignal): Promise<{ readonly topicId: TopicId; readonly index: number }> {
@@ -222,7 +240,7 @@ export class QuorumController implements Controller {
     checkPartitions(complete.partitions);
     validateTopicConfig(request.configs);
     const draw = { topicId: randomUuid(() => environment.uint32()) as TopicId, seed: environment.uint32() };
-    const { response, index } = await this.#runtime.run((image) => {
+    const { response, index } = await this.#run((image) => {
       const records = newTopicRecords(image, complete, settings.defaultReplicationFactor, {
         ...draw,
         limitsOf: reportedLimits(image, this.#reports),
@@ -240,7 +258,7 @@ export class QuorumController implements Controller {
     request: { readonly name: string; readonly topicId: TopicId | undefined },
     signal: AbortSignal,
   ): Promise<{ topicId: TopicId; index: number }> {
-    const { response, index } = await this.#runtime.run((image) => {
+    const { response, index } = await this.#run((image) => {
       const topic = findTopic(image, request);
       const { topicId } = topic;
       const tombstones = this.#options.tombstoneRecords?.(image, topic, this.#wallMs()) ?? [];
@@ -253,7 +271,7 @@ export class QuorumController implements Controller {
     change: AlterTopicConfigs,
     signal: AbortSignal,
   ): Promise<{ readonly configs: ReadonlyMap<string, string>; readonly index: number }> {
-    const { response, index } = await this.#runtime.run((image) => {
+    const { response, index } = await this.#run((image) => {
       const { before, configs, records } = alterConfigs(image, change);
       this.#options.validateTopicConfig(configs, before);
       return { records: change.validateOnly ? [] : records, response: configs };
@@ -265,7 +283,7 @@ export class QuorumController implements Controller {
     if (!Number.isInteger(count) || count < 1 || count > MAX_PRODUCER_ID_BLOCK) {
       throw new FlotillaError('INVALID_REQUEST', `A block must have 1 to ${MAX_PRODUCER_ID_BLOCK} producer ids, not ${count}.`);
     }
-    const { response } = await this.#runtime.run((image) => {
+    const { response } = await this.#run((image) => {
       const first = firstFreeProducerId(image, () => this.#options.environment.uint32());
       return { records: [{ type: 'allocateProducerIds', nextProducerId: first + count }], response: { first, count } };
     }, signal);
@@ -280,23 +298,24 @@ export class QuorumController implements Controller {
    * - DATA_DIRECTORY if the directory was removed from the cluster.
    */
   async registerBroker(registration: RegisterBroker, signal: AbortSignal): Promise<void> {
-    const { environment, cluster } = this.#options;
+    const { environment } = this.#options;
     const { brokerId } = registration;
-    // A copied cluster has the same directory ids as the original. Ignore answers from processes in another cluster.
-    const identify = async (address: string) => {
-      const response = await this.#options.identify(address);
-      return response?.cluster !== undefined && response.cluster.clusterId !== cluster.clusterId ? undefined : response;
-    };
     if (this.#hasFormerAddresses) await this.#forgetAddresses(signal);
-    const probed = this.active ? await checkRegistered(this.#runtime.newest, registration, identify) : undefined;
-    const displaced = this.active ? await checkDisplaced(this.#runtime.newest, registration, identify) : undefined;
-    await this.#runtime.run((image) => {
+    const probed = this.active ? await checkRegistered(this.#runtime.newest, registration, this.#identify) : undefined;
+    const displaced = this.active ? await checkDisplaced(this.#runtime.newest, registration, this.#identify) : undefined;
+    await this.#run((image) => {
       const records = registrationRecords(image, registration, { probed, displaced, isLive: this.#isLive });
       if (records.length > 0) this.#reports.forget(brokerId);
       return { records, response: undefined };
     }, signal);
     this.#sessions.recordHeartbeat(brokerId, environment.monotonicMs());
   }
+
+  /** Asks a broker for its identity. It ignores answers from another cluster, because a copy has the directory ids of its original. */
+  readonly #identify: Identify = async (address) => {
+    const response = await this.#options.identify(address);
+    return response?.cluster !== undefined && response.cluster.clusterId !== this.#options.cluster.clusterId ? undefined : response;
+  };
 
   readonly #isLive = (broker: BrokerId): boolean => this.#sessions.isLive(broker, this.#options.environment.monotonicMs());
 
@@ -309,7 +328,7 @@ export class QuorumController implements Controller {
     let from = 0;
     do {
       const reports = leaders.slice(from, from + LEADERS_PER_ENTRY);
-      await this.#runtime.run((image) => {
+      await this.#run((image) => {
         const known = findRegistration(image, brokerId, incarnation);
         checkKeptAddress(image, known, this.#isLive);
         this.#sessions.recordHeartbeat(brokerId, this.#options.environment.monotonicMs(), maxFeatureLevel, metadataIndex);
@@ -328,7 +347,7 @@ export class QuorumController implements Controller {
     { validateOnly }: { readonly validateOnly: boolean },
     signal: AbortSignal,
   ): Promise<{ readonly index: number }> {
-    const { index } = await this.#runtime.run((image) => {
+    const { index } = await this.#run((image) => {
       const records = checkRoom(image, this.#reports, reassignRecords(image, changes));
       if (!validateOnly) this.#noteRequest(records);
       return { records: validateOnly ? [] : records, response: undefined };
@@ -342,13 +361,13 @@ export class QuorumController implements Controller {
     { validateOnly }: { readonly validateOnly: boolean },
     signal: AbortSignal,
   ): Promise<{ readonly index: number }> {
-    const { environment, logger, validateBrokerConfigs, validateTopicConfig } = this.#options;
+    const { environment, logger, validateBrokerConfigs, validateTopicConfig, validateFeatureLevel } = this.#options;
     const maxFeatureLevel = (brokerId: BrokerId) => this.#sessions.maxFeatureLevel(brokerId, environment.monotonicMs());
     const seed = environment.uint32();
     const atMs = environment.wallMs();
-    const { response, index } = await this.#runtime.run((image) => {
+    const { response, index } = await this.#run((image) => {
       const { configuration } = must(this.#replica, 'active without a replica');
-      const validate = { validateBrokerConfigs, validateTopicConfig };
+      const validate = { validateBrokerConfigs, validateTopicConfig, validateFeatureLevel };
       const records = operationRecords(image, operation, {
         seed,
         reports: this.#reports,
@@ -383,7 +402,7 @@ export class QuorumController implements Controller {
     decide: (image: MetadataImage, atMs: number, limitsOf: LimitsOf) => readonly MetadataRecord[],
     signal: AbortSignal,
   ): Promise<readonly MetadataRecord[]> {
-    const { response } = await this.#runtime.run((image) => {
+    const { response } = await this.#run((image) => {
       const records = decide(image, this.#wallMs(), reportedLimits(image, this.#reports));
       return { records, response: records };
     }, signal);
@@ -395,7 +414,7 @@ export class QuorumController implements Controller {
   }
 
   async reportReplicas(report: ReplicaReport, signal: AbortSignal): Promise<{ readonly index: number }> {
-    const { index } = await this.#runtime.run((image) => {
+    const { index } = await this.#run((image) => {
       findRegistration(image, report.brokerId, report.incarnation);
       return { records: [...reportRecords(image, report), ...laggingRecords(image, report)], response: undefined };
     }, signal);
@@ -420,9 +439,44 @@ export class QuorumController implements Controller {
     await this.#runtime.close();
   }
 
+  #takeOver(): void {
+    this.#leading = new AbortController();
+    this.#isMigrating = this.#migrationRecords(this.#runtime.newest).length > 0;
+    if (this.#isMigrating) void this.#migrate(this.#leading.signal);
+    else this.#begin();
+  }
+
+  #migrationRecords(image: MetadataImage): MetadataRecord[] {
+    return migrationRecords(image, this.#options.settings.balancerMode !== undefined);
+  }
+
+  /** Commits the migration and then becomes active. It tries until this controller stops leading, or ends the broker if it must not. */
+  async #migrate(leading: AbortSignal): Promise<void> {
+    const { environment, logger, here, peerAddresses, failed, leaderChanged } = this.#options;
+    const fromLevel = this.#runtime.newest.featureLevel;
+    const commit = () => this.#runtime.run((image) => ({ records: this.#migrationRecords(image), response: undefined }), leading);
+    for (;;) {
+      const needsCheck = isBelowFloor(this.#runtime.newest);
+      const answers = needsCheck ? await Promise.all(peerAddresses().map(this.#identify)) : [];
+      if (leading.aborted) return;
+      const running = answers.filter((answer) => answer !== undefined);
+      const refusal = migrationRefusal(this.#runtime.newest, running);
+      if (refusal !== undefined) return failed(refusal);
+      const { voters } = must(this.#replica, 'active without a replica').configuration;
+      const mayCommit = !needsCheck || isMajorityUpgraded(voters, [here.brokerId, ...running.map(({ brokerId }) => brokerId)]);
+      const isCommitted = mayCommit && (await this.#attempt('migrate the metadata', commit));
+      if (isCommitted && !isBelowFloor(this.#runtime.state)) break;
+      await pause(environment, MIGRATION_RETRY_MS, leading);
+    }
+    if (leading.aborted) return;
+    logger.info('controller.migrated', { fromLevel, level: this.#runtime.state.featureLevel });
+    this.#isMigrating = false;
+    this.#begin();
+    leaderChanged?.();
+  }
+
   #begin(): void {
     const { environment, settings, logger } = this.#options;
-    this.#leading = new AbortController();
     const now = environment.monotonicMs();
     this.#sessions.clear();
     for (const broker of this.#runtime.state.brokers.values()) if (!broker.fenced) this.#sessions.recordHeartbeat(broker.brokerId, now);
@@ -449,6 +503,7 @@ export class QuorumController implements Controller {
   #end(): void {
     this.#timer?.cancel();
     this.#timer = undefined;
+    this.#isMigrating = false;
     this.#members?.stop();
     this.#balancer = undefined;
     this.#reports.clear();
@@ -480,18 +535,18 @@ export class QuorumController implements Controller {
    * Commits the records that clear the brokers' addresses. No broker can register until this succeeds, so a retry clears no new address.
    */
   async #forgetAddresses(signal: AbortSignal): Promise<void> {
-    await this.#runtime.run((image) => ({ records: forgottenAddresses(image, this.#options.here), response: undefined }), signal);
+    await this.#run((image) => ({ records: forgottenAddresses(image, this.#options.here), response: undefined }), signal);
     this.#hasFormerAddresses = false;
   }
 
-  /** Records the id of a new cluster or of a copy with a new id. Also records the controllers, once the feature level supports that. */
+  /** Records the id of a new cluster or of a copy with a new id, and the controllers if the metadata lacks them. */
   #recordQuorum(): void {
     if (this.#quorumRecords(this.#runtime.newest).length === 0) return;
     void this.#decide('record the cluster', (image) => ({ records: this.#quorumRecords(image), response: undefined }));
   }
 
   #quorumRecords(image: MetadataImage): MetadataRecord[] {
-    const { clusterId, controllers, featureLevel } = image;
+    const { clusterId, controllers } = image;
     const { cluster } = this.#options;
     const records: MetadataRecord[] = [];
     if (clusterId === undefined) {
@@ -500,7 +555,7 @@ export class QuorumController implements Controller {
     } else if (clusterId !== cluster.clusterId) {
       records.push(...separationRecords(image, cluster.clusterId));
     }
-    if (controllers !== undefined || (clusterId !== undefined && featureLevel < OPERATIONS_LEVEL)) return records;
+    if (controllers !== undefined) return records;
     const { voters } = must(this.#replica, 'active without a replica').configuration;
     return [...records, { type: 'setControllers', replicas: voters }];
   }
@@ -566,7 +621,7 @@ export class QuorumController implements Controller {
   }
 
   #decide(what: string, operation: Operation<MetadataImage, MetadataRecord, undefined>): Promise<boolean> {
-    return this.#attempt(what, (signal) => this.#runtime.run(operation, signal));
+    return this.#attempt(what, (signal) => this.#run(operation, signal));
   }
 
   /** Runs work that the controller starts itself. If it fails, this resolves with false, and the next tick decides again. */

@@ -2,7 +2,6 @@
 import { FlotillaError } from '../base/errors.ts';
 import { byMachine } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
-import { BALANCER_LEVEL } from '../metadata/feature-levels.ts';
 import { acceptsReplicas, type MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { createTopicRecord, isAwaited, type NewTopicInput } from './topics.ts';
@@ -30,7 +29,7 @@ export function unregisteredVoters({ controllers, brokers }: MetadataImage): Bro
 /**
  * Returns the records that create a topic. A request with 0 replicas gets the default replication factor. If that is three and one of the
  * machines cannot take a replica yet, the topic starts with two, and an `owedReplicas` record makes the balancer add the third later.
- * That record needs feature level 17. Throws like {@link createTopicRecord}.
+ * Throws like {@link createTopicRecord}.
  */
 export function newTopicRecords(
   image: MetadataImage,
@@ -48,7 +47,7 @@ export function newTopicRecords(
   if (live <= wanted / 2 && !image.topicIds.has(request.name)) throw tooFewLive(wanted, live);
   const replicas = Math.min(wanted, placeable);
   const created = createTopicRecord(image, { ...request, replicas }, draw);
-  if (replicas === wanted || image.featureLevel < BALANCER_LEVEL) return [created];
+  if (replicas === wanted) return [created];
   return [created, { type: 'owedReplicas', topicId: draw.topicId, count: wanted - replicas }];
 }
 

@@ -45,6 +45,8 @@ export interface DirectoryIdentity {
   readonly quorumGeneration?: number | undefined;
   /** The incarnation of the answering process. 0 or undefined if it is not reported. */
   readonly incarnation?: number | undefined;
+  /** The highest feature level that the answering release supports. 0 or undefined if it is not reported. */
+  readonly maxFeatureLevel?: number | undefined;
   /**
    * The process that the responder's metadata lists as registered with the caller's data directory. Undefined if there is none, or if the
    * responder cannot tell right now.

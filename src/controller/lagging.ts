@@ -1,6 +1,5 @@
 /** Writes to the cluster's metadata which replicas are out of sync, as partition leaders report them. See metadata/lagging.ts. */
 import type { TopicId } from '../base/ids.ts';
-import { KAFKA_PARITY_LEVEL } from '../metadata/feature-levels.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import { type LaggingList, type LaggingRecord, withLagging } from '../metadata/lagging.ts';
 import type { ReplicaReport } from './types.ts';
@@ -10,7 +9,6 @@ import type { ReplicaReport } from './types.ts';
  * stays on its lists, because it may be behind when it returns.
  */
 export function laggingRecords(image: MetadataImage, { brokerId, lagging = [] }: ReplicaReport): LaggingRecord[] {
-  if (image.featureLevel < KAFKA_PARITY_LEVEL) return [];
   const byTopic = new Map<TopicId, LaggingList[]>();
   for (const { topicId, partition, leaderEpoch, brokers } of lagging) {
     const known = image.topics.get(topicId)?.partitions[partition];

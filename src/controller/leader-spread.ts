@@ -16,7 +16,6 @@
 import { Effort, type Sliced } from '../base/effort.ts';
 import type { BrokerId, TopicId } from '../base/ids.ts';
 import { leaderRacksOf } from '../base/leader-racks.ts';
-import { MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { LOAD_GAP_TO_BEGIN } from './planner/even-leaders.ts';
@@ -85,7 +84,7 @@ export class LeaderSpread {
 
   /** Returns the changes to make now. Only `settled` brokers gain or lose leaderships. */
   *check(image: MetadataImage, nowMs: number, settled: ReadonlySet<BrokerId>): Sliced<readonly PlannedMove[]> {
-    if (nowMs - this.#checkedMs < this.#intervalMs() || image.featureLevel < MOVING_REPLICAS_LEVEL) return [];
+    if (nowMs - this.#checkedMs < this.#intervalMs()) return [];
     this.#checkedMs = nowMs;
     for (const [key, chosenMs] of this.#chosenMs) if (nowMs - chosenMs >= COOLDOWN_MS) this.#chosenMs.delete(key);
     const partitions = yield* this.#partitionsOf(image);

@@ -8,7 +8,6 @@ import { many } from '../base/format-value.ts';
 import { type BrokerId, METADATA_TOPIC_ID } from '../base/ids.ts';
 import { acceptsReplicas, type MetadataImage } from '../metadata/image.ts';
 import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
-import { pinRecords } from './pins.ts';
 import { checkPartitions, checkTopicName, refuseColliding } from './policy.ts';
 import { findTopic, isAwaited, refuseExisting, replicationFactorOf } from './topics.ts';
 import type { PlacePartitions, PlaceTopic } from './types.ts';
@@ -36,7 +35,7 @@ export function placeTopicRecords(
   const placement = buildPlacement(image, { name, first: 0, partitions, replicas });
   return [
     { type: 'createTopic', topicId, name, configs: settings, ...placement },
-    ...pinRecords(image, topicId, [...partitions.keys()], true),
+    { type: 'pinPartitions', topicId, pinned: true, partitions: [...partitions.keys()] },
   ];
 }
 
@@ -57,7 +56,10 @@ export function placePartitionsRecords(
   const replicas = replicationFactorOf(topic);
   const placement = buildPlacement(image, { name, first: present, partitions, replicas });
   const added = partitions.map((_brokers, at) => present + at);
-  return [{ type: 'addPartitions', topicId: topic.topicId, ...placement }, ...pinRecords(image, topic.topicId, added, true)];
+  return [
+    { type: 'addPartitions', topicId: topic.topicId, ...placement },
+    { type: 'pinPartitions', topicId: topic.topicId, pinned: true, partitions: added },
+  ];
 }
 
 /** The brokers that a user has chosen for each of a topic's new partitions. */

@@ -9,21 +9,11 @@
 import { unreachable } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
-import { SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../base/internal-topics.ts';
-import {
-  BALANCER_LEVEL,
-  FEATURE_LEVEL,
-  KAFKA_PARITY_LEVEL,
-  MIGRATION_LEVEL,
-  OPERATIONS_LEVEL,
-  SECURITY_LEVEL,
-  TEAMS_LEVEL,
-  TRANSACTIONS_LEVEL,
-} from '../metadata/feature-levels.ts';
+import { SCHEMAS_TOPIC } from '../base/internal-topics.ts';
+import { FEATURE_LEVEL } from '../metadata/feature-levels.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { hasSchemaId, type SchemaIdsRecord } from '../metadata/schema-ids.ts';
-import { levelOfRecord } from '../metadata/security-records.ts';
 import type { Configuration } from '../raft/core/types.ts';
 import { checkRoom } from './balancer/admission.ts';
 import { reportedLimits } from './balancer/capacity.ts';
@@ -35,7 +25,6 @@ import { groupConfigsRecords } from './group-configs.ts';
 import { placePartitionsRecords, placeTopicRecords } from './manual-placement.ts';
 import { recoverPartitionRecords } from './partition-recovery.ts';
 import { restartPartitionRecords } from './partition-restart.ts';
-import { upgradePinRecords } from './pins.ts';
 import { controllersRecords } from './quorum-members.ts';
 import { replicationFactorRecords } from './replication-factor.ts';
 import { securityRecords } from './security.ts';
@@ -51,6 +40,8 @@ export interface OperationInput {
   /** Returns the highest feature level that a broker supports according to its heartbeats, or undefined if it is not live. */
   readonly maxFeatureLevel: (brokerId: BrokerId) => number | undefined;
   readonly validateBrokerConfigs: ValidateBrokerConfigs;
+  /** Throws FEATURE_UPDATE_FAILED if the brokers' settings would stop working at the image's feature level. */
+  readonly validateFeatureLevel?: ((image: MetadataImage) => void) | undefined;
   /** Throws INVALID_CONFIG. */
   readonly validateTopicConfig: (configs: ReadonlyMap<string, string>) => void;
   /** The latest configuration of the metadata log, committed or not. */
@@ -61,16 +52,15 @@ export interface OperationInput {
 
 /**
  * Returns the metadata records that carry out an operator's request.
- * @throws UNSUPPORTED_VERSION if the feature level is too low for the operation.
  * @throws The errors of the individual operations: UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_PARTITIONS,
  * INVALID_REPLICATION_FACTOR, REASSIGNMENT_IN_PROGRESS, FEATURE_UPDATE_FAILED, BROKER_ID_NOT_REGISTERED, INELIGIBLE_REPLICA,
  * INVALID_REQUEST, INVALID_CONFIG, INVALID_UPDATE_VERSION, INVALID_TOPIC_EXCEPTION, TOPIC_ALREADY_EXISTS, INVALID_REPLICA_ASSIGNMENT and
  * those of security.ts.
  */
 export function operationRecords(image: MetadataImage, operation: Operation, input: OperationInput): MetadataRecord[] {
-  if (operation.type === 'raiseFeatureLevel') return raiseFeatureLevel(image, operation.level, input);
-  checkLevel(image, operation.type === 'changeSecurity' ? SECURITY_LEVEL : OPERATIONS_LEVEL);
   switch (operation.type) {
+    case 'raiseFeatureLevel':
+      return raiseFeatureLevel(image, operation.level, input);
     case 'growTopic': {
       const added = growTopicRecords(image, operation, { seed: input.seed, limitsOf: reportedLimits(image, input.reports) });
       return withMovedKeys(image, operation, added, input.atMs);
@@ -85,7 +75,6 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
       return controllersRecords(image, operation, input.configuration);
     case 'recoverPartition':
       if (operation.empty === undefined) return recoverPartitionRecords(image, operation, input.atMs);
-      checkLevel(image, BALANCER_LEVEL);
       return restartPartitionRecords(image, operation, operation.empty, {
         seed: input.seed,
         limitsOf: reportedLimits(image, input.reports),
@@ -95,10 +84,8 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
     case 'alterBrokerConfigs':
       return brokerConfigRecords(image, operation, input.validateBrokerConfigs);
     case 'setGroupConfigs':
-      checkLevel(image, KAFKA_PARITY_LEVEL);
       return groupConfigsRecords(image, operation);
     case 'setMetricsSubscription':
-      checkLevel(image, MIGRATION_LEVEL);
       return metricsSubscriptionRecords(image, operation);
     case 'placeTopic':
       return checkRoom(image, input.reports, placeTopicRecords(image, operation, input.validateTopicConfig));
@@ -107,10 +94,8 @@ export function operationRecords(image: MetadataImage, operation: Operation, inp
       return withMovedKeys(image, operation, added, input.atMs);
     }
     case 'changeSecurity':
-      for (const change of operation.changes) checkLevel(image, levelOfRecord(change));
-      return securityRecords(image.security, operation, image.featureLevel >= TEAMS_LEVEL);
+      return securityRecords(image.security, operation);
     case 'keepSchemaId':
-      checkLevel(image, KAFKA_PARITY_LEVEL);
       return schemaIdRecords(image, operation);
     default:
       return unreachable(operation);
@@ -137,7 +122,11 @@ export function checkLevel({ featureLevel }: MetadataImage, needed: number): voi
  * Returns the records that raise the feature level, which is KIP-584's finalized features as one number. The level never falls, and rises
  * only if all brokers are live and support it.
  */
-function raiseFeatureLevel(image: MetadataImage, level: number, { maxFeatureLevel }: OperationInput): MetadataRecord[] {
+function raiseFeatureLevel(
+  image: MetadataImage,
+  level: number,
+  { maxFeatureLevel, validateFeatureLevel }: OperationInput,
+): MetadataRecord[] {
   const refuse = (reason: string): never => {
     throw new FlotillaError('FEATURE_UPDATE_FAILED', reason);
   };
@@ -145,15 +134,11 @@ function raiseFeatureLevel(image: MetadataImage, level: number, { maxFeatureLeve
   if (level < image.featureLevel) refuse(`The cluster is at feature level ${image.featureLevel} and cannot go back to ${level}.`);
   if (level > FEATURE_LEVEL)
     refuse(`Level ${level} is not known to this controller, which supports levels up to ${FEATURE_LEVEL}. Upgrade all brokers first.`);
-  if (image.featureLevel < TRANSACTIONS_LEVEL && level >= TRANSACTIONS_LEVEL && image.topicIds.has(TRANSACTIONS_TOPIC))
-    refuse(
-      `From level ${TRANSACTIONS_LEVEL} on, the name ${TRANSACTIONS_TOPIC} is reserved. Copy that topic's records to another topic, then delete it.`,
-    );
   for (const { brokerId } of image.brokers.values()) {
     const reads = maxFeatureLevel(brokerId);
     if (reads === undefined) refuse(`Broker ${brokerId} is down, so its supported feature level is unknown. Start it or decommission it.`);
     else if (reads < level) refuse(`Broker ${brokerId} supports levels up to ${reads}. Upgrade it first.`);
   }
-  const pins = image.featureLevel < BALANCER_LEVEL && level >= BALANCER_LEVEL ? upgradePinRecords(image) : [];
-  return [{ type: 'featureLevel', level }, ...pins];
+  validateFeatureLevel?.({ ...image, featureLevel: level });
+  return [{ type: 'featureLevel', level }];
 }

@@ -14,19 +14,10 @@
 import { FlotillaError } from '../base/errors.ts';
 import { many } from '../base/format-value.ts';
 import type { BrokerId, ReplicaId } from '../base/ids.ts';
-import { isBackgroundMove, type MoveReason } from '../base/move-reasons.ts';
-import { BALANCER_LEVEL, MOVING_REPLICAS_LEVEL } from '../metadata/feature-levels.ts';
-import {
-  isRetiring,
-  type MetadataImage,
-  namedReplicas,
-  type PartitionImage,
-  type ReplicaAssignment,
-  type TopicImage,
-} from '../metadata/image.ts';
+import { isBackgroundMove } from '../base/move-reasons.ts';
+import { type MetadataImage, namedReplicas, type PartitionImage, type ReplicaAssignment, type TopicImage } from '../metadata/image.ts';
 import { leavingOf } from '../metadata/partition-replicas.ts';
 import type { MetadataRecord, SetTargetRecord } from '../metadata/records.ts';
-import { pinRecords } from './pins.ts';
 import { findTopic } from './topics.ts';
 import type { CommittedConfiguration, Reassignment, ReplicaReport } from './types.ts';
 
@@ -52,16 +43,10 @@ export class ReplicaIds {
  * Returns the records that start or cancel the requested reassignments, and that pin the partitions so that the balancer does not undo
  * them. A partition that is already on the requested brokers, or moving there, is only pinned. A cancellation pins the partition too,
  * because the balancer would otherwise start its move again.
- * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REPLICA_ASSIGNMENT, REASSIGNMENT_IN_PROGRESS, NO_REASSIGNMENT_IN_PROGRESS,
- * INVALID_REQUEST or UNSUPPORTED_VERSION.
+ * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REPLICA_ASSIGNMENT, REASSIGNMENT_IN_PROGRESS, NO_REASSIGNMENT_IN_PROGRESS
+ * or INVALID_REQUEST.
  */
 export function reassignRecords(image: MetadataImage, changes: readonly Reassignment[]): MetadataRecord[] {
-  if (image.featureLevel < MOVING_REPLICAS_LEVEL) {
-    throw new FlotillaError(
-      'UNSUPPORTED_VERSION',
-      `Moving replicas needs feature level ${MOVING_REPLICAS_LEVEL}, but this cluster is at ${image.featureLevel}. Upgrade all brokers first, then run flotilla feature upgrade.`,
-    );
-  }
   if (changes.length > MAX_REASSIGNMENTS) {
     throw new FlotillaError(
       'INVALID_REQUEST',
@@ -70,7 +55,7 @@ export function reassignRecords(image: MetadataImage, changes: readonly Reassign
   }
   const ids = new ReplicaIds(image);
   const seen = new Set<string>();
-  return changes.flatMap(({ topic: name, topicId, partition: number, brokers, pin = true }) => {
+  return changes.flatMap(({ topic: name, topicId, partition: number, brokers, pin = true }): MetadataRecord[] => {
     const topic = findTopic(image, { name, topicId });
     const partition = topic.partitions[number];
     const what = `${name}-${number}`;
@@ -83,14 +68,13 @@ export function reassignRecords(image: MetadataImage, changes: readonly Reassign
     if (seen.has(what)) throw new FlotillaError('INVALID_REQUEST', `${what} is named twice.`);
     seen.add(what);
     const targets = brokers === undefined ? cancellationRecords(topic, partition) : moveRecords(image, topic, partition, brokers, ids);
-    const pins = (partition.pinned === true) === pin ? [] : pinRecords(image, topic.topicId, [number], pin);
-    return [...targets, ...pins];
+    if ((partition.pinned === true) === pin) return targets;
+    return [...targets, { type: 'pinPartitions', topicId: topic.topicId, pinned: pin, partitions: [number] }];
   });
 }
 
 /** Returns records for the parts of a broker's report that are new. */
 export function reportRecords(image: MetadataImage, { brokerId, committed, failed }: ReplicaReport): MetadataRecord[] {
-  if (image.featureLevel < MOVING_REPLICAS_LEVEL) return [];
   const records: MetadataRecord[] = [];
   for (const report of committed) records.push(...committedRecords(image, brokerId, report));
   for (const { topicId, partition, generation, replicaId } of failed) {
@@ -227,19 +211,6 @@ export function wantedReplicas({ target, replicas }: PartitionImage): readonly R
 /** Returns the replicas of the partition's target that are not voters yet. */
 export function addedReplicas({ target, replicas }: PartitionImage): readonly ReplicaAssignment[] {
   return target?.replicas.filter(({ replicaId }) => !replicas.some((voter) => voter.replicaId === replicaId)) ?? [];
-}
-
-/**
- * Returns why the partition is moving, or undefined if an operator asked for it. The metadata stores no reasons below feature level 17, so
- * there the reason follows from the partition and from the replicas that the move drops.
- */
-export function moveReasonOf(image: MetadataImage, partition: PartitionImage): MoveReason | undefined {
-  const { target, replicas } = partition;
-  if (target === undefined || image.featureLevel >= BALANCER_LEVEL) return target?.reason;
-  if (partition.recoveries.length > 0 && target.replicas.length > replicas.length) return 'lost-replica';
-  const dropped = replicas.filter(({ replicaId }) => !target.replicas.some((wanted) => wanted.replicaId === replicaId));
-  if (dropped.some((replica) => isLost(image, partition, replica) || image.brokers.get(replica.brokerId)?.fenced)) return 'lost-replica';
-  return dropped.some(({ brokerId }) => isRetiring(image.brokers.get(brokerId))) ? 'decommission' : undefined;
 }
 
 /** Whether the replica is lost: its broker now has another directory, or has reported that it cannot restore the replica. */

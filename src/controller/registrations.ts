@@ -6,11 +6,9 @@
 import { FlotillaError } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
 import { descendsFrom } from '../base/incarnations.ts';
-import { MACHINES_LEVEL, OPERATIONS_LEVEL } from '../metadata/feature-levels.ts';
 import type { BrokerRegistration, MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import type { DirectoryIdentity } from './formation.ts';
-import { checkLevel } from './operations.ts';
 import type { RegisterBroker } from './types.ts';
 
 /** Calls Raft.Identify at an address. Resolves with undefined if there is no prompt answer. */
@@ -40,9 +38,7 @@ export async function checkRegistered(
   checkLineage(known, request);
   const response = await identify(known.peerAddress);
   if (response?.brokerId !== known.brokerId || response.directoryId !== known.directoryId) return known;
-  // Checks whether the caller itself answered. A process that reports no incarnation is the caller if it has the caller's address.
-  const isAsker = response.incarnation ? response.incarnation === request.incarnation : known.peerAddress === request.peerAddress;
-  if (isAsker) return known;
+  if (response.incarnation === request.incarnation) return known;
   throw duplicateError(known, `a process on a copy of the data directory ${known.directoryId}`);
 }
 
@@ -83,12 +79,10 @@ export async function checkDisplaced(
  * @throws DATA_DIRECTORY if the directory was removed from the cluster.
  * @throws INVALID_CONFIG if another live broker has the same address.
  * @throws BROKER_NOT_AVAILABLE if another process registered in the meantime.
- * @throws UNSUPPORTED_VERSION if a machine is given and the feature level is too low for that.
  */
 export function registrationRecords(image: MetadataImage, request: RegisterBroker, check: RegistrationCheck): MetadataRecord[] {
   const { probed, displaced, isLive } = check;
   checkNotRemoved(image, request);
-  if (request.machine !== undefined) checkLevel(image, MACHINES_LEVEL);
   const known = image.brokers.get(request.brokerId);
   if (known !== undefined && known.directoryId !== request.directoryId) {
     if (!known.fenced && isLive(known.brokerId)) throw duplicateError(known, `the data directory ${known.directoryId}`);
@@ -101,7 +95,7 @@ export function registrationRecords(image: MetadataImage, request: RegisterBroke
     request,
     others.find((other) => other !== gone && isLive(other.brokerId)),
   );
-  const records = registerRecords(request, image.featureLevel);
+  const records = registerRecords(request);
   return gone === undefined ? records : [{ type: 'fenceBroker', brokerId: gone.brokerId }, ...records];
 }
 
@@ -132,10 +126,10 @@ function checkAddress({ brokerId, peerAddress }: RegisterBroker, other: BrokerRe
   );
 }
 
-function registerRecords(process: RegisterBroker, featureLevel: number): MetadataRecord[] {
+function registerRecords(process: RegisterBroker): MetadataRecord[] {
   const { brokerId, directoryId, incarnation, rack, machine, listeners, peerAddress, roles } = process;
   const records: MetadataRecord[] = [{ type: 'registerBroker', brokerId, directoryId, incarnation, rack, listeners, peerAddress }];
-  if (!(roles.broker && roles.controller) && featureLevel >= OPERATIONS_LEVEL) records.push({ type: 'processRoles', brokerId, roles });
+  if (!(roles.broker && roles.controller)) records.push({ type: 'processRoles', brokerId, roles });
   if (machine !== undefined) records.push({ type: 'brokerMachine', brokerId, machine });
   return records;
 }
@@ -157,15 +151,12 @@ export function isStillAt({ peerAddress }: Pick<BrokerRegistration, 'peerAddress
  * copy whose original still answers at those addresses, or all brokers may have moved. Each address becomes known again when its broker
  * registers.
  */
-export function forgottenAddresses(
-  { brokers, featureLevel }: MetadataImage,
-  here: BrokerAddresses & { readonly brokerId: BrokerId },
-): MetadataRecord[] {
+export function forgottenAddresses({ brokers }: MetadataImage, here: BrokerAddresses & { readonly brokerId: BrokerId }): MetadataRecord[] {
   const own = brokers.get(here.brokerId);
   if (own === undefined || isStillAt(own, here)) return [];
   const known = [...brokers.values()].filter(({ peerAddress }) => peerAddress !== '');
   return known.flatMap((broker): MetadataRecord[] => [
-    ...registerRecords({ ...broker, incarnation: 0, listeners: new Map(), peerAddress: '' }, featureLevel),
+    ...registerRecords({ ...broker, incarnation: 0, listeners: new Map(), peerAddress: '' }),
     { type: 'fenceBroker', brokerId: broker.brokerId },
   ]);
 }

@@ -131,9 +131,7 @@ class NewReplicaDisks {
   }
 
   of(brokerId: BrokerId): number {
-    const at = this.#at.get(brokerId) ?? this.#at.size;
-    this.#at.set(brokerId, at);
-    return at;
+    return this.#at.getOrInsert(brokerId, this.#at.size);
   }
 
   get used(): SetTargetsRecord['disks'] {

@@ -27,14 +27,13 @@ export const MAX_CLAIM_CHARS = 4_000_000;
 const kinds = { users: 'users', acls: 'ACLs', quotas: 'entities with quotas', tokens: 'delegation tokens' } as const;
 
 /**
- * Returns the records for the changes that have an effect, followed by the token removals and revocations that they imply. With
- * `revokesRemoved`, a user who loses its last password is revoked too.
+ * Returns the records for the changes that have an effect, followed by the token removals and revocations that they imply. A user who
+ * loses its last password is revoked too.
  * @throws The errors of checkSecurityRecord, INVALID_REQUEST, RESOURCE_NOT_FOUND, DUPLICATE_RESOURCE or DELEGATION_TOKEN_NOT_FOUND.
  */
 export function securityRecords(
   before: SecurityImage,
   { changes, onlyAsFirstUsers, requiredUsers = [], seenPasswords, requiredAdministrator }: ChangeSecurity,
-  revokesRemoved = false,
 ): SecurityRecord[] {
   if (onlyAsFirstUsers === true && before.hadUsers) return [];
   checkChangeCount(changes.length);
@@ -57,7 +56,7 @@ export function securityRecords(
   const removed = records.flatMap((record) => (record.type === 'removeCredential' && !after.users.has(record.user) ? record.user : []));
   const named = changes.flatMap((change) => (change.type === 'revokeUser' ? change.user : []));
   const revocations = Array.from(
-    new Set([...named, ...(revokesRemoved ? removed : [])]),
+    new Set([...named, ...removed]),
     (user, at): SecurityRecord => ({ type: 'revokeUser', user, serial: before.lastRevocation + 1 + at }),
   );
   return [...records, ...orphanedTokens(after, [...named, ...usersWhoLosePasswords(before, after, records)]), ...revocations];

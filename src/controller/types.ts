@@ -235,7 +235,7 @@ export interface ReplicaReport {
   readonly committed: readonly CommittedConfiguration[];
   /** Replicas on this broker that cannot be restored. */
   readonly failed: readonly FailedReplica[];
-  /** The followers that are out of sync, for partitions that this broker leads. Ignored below feature level 9. */
+  /** The followers that are out of sync, for partitions that this broker leads. */
   readonly lagging?: readonly LaggingReport[];
 }
 
@@ -304,7 +304,7 @@ export interface RegisterBroker {
    */
   readonly earlier?: readonly number[] | undefined;
   readonly rack: string | undefined;
-  /** The name of the machine that the broker runs on. Requires feature level 8. If not set, the broker counts as a machine of its own. */
+  /** The name of the machine that the broker runs on. If not set, the broker counts as a machine of its own. */
   readonly machine?: string | undefined;
   readonly listeners: ReadonlyMap<string, string>;
   readonly peerAddress: string;

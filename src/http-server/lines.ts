@@ -1,19 +1,16 @@
 /** Splits a request body of any length into lines. */
+
 import { isUtf8 } from 'node:buffer';
 import { FlotillaError } from '../base/errors.ts';
+import { LINE_FEED, withLineFeeds } from '../platform/line-feeds.ts';
 
 const MAX_LINE_BYTES = 4 * 1024 * 1024;
-const LINE_FEED = 0x0a;
-const CARRIAGE_RETURN = 0x0d;
 /** A large chunk is split in slices of this size, so that it does not block the event loop. */
 const SLICE_BYTES = 256 * 1024;
 
 /**
  * Yields the complete lines of each chunk, without their line feeds. The last line is whatever follows the last line end, so it may be
- * empty.
- *
- * Carriage returns are normally kept. But if the first line ends with a lone carriage return, as in files from Excel on a Mac, carriage
- * returns count as line ends.
+ * empty. {@link withLineFeeds} says when a carriage return ends a line.
  * @throws INVALID_REQUEST or MESSAGE_TOO_LARGE, after all lines before the invalid one have been yielded.
  */
 export async function* splitLines(body: AsyncIterable<Buffer> | Iterable<Buffer>): AsyncGenerator<string[]> {
@@ -57,31 +54,4 @@ export async function* splitLines(body: AsyncIterable<Buffer> | Iterable<Buffer>
     }
   }
   yield* split(Buffer.concat(held));
-}
-
-async function* withLineFeeds(chunks: AsyncIterable<Buffer> | Iterable<Buffer>): AsyncGenerator<Buffer> {
-  let hasReturns: boolean | undefined;
-  /** Whether the first line has ended with a carriage return, and the byte after it has not come yet. */
-  let isAfterReturn = false;
-  for await (const chunk of chunks) {
-    if (hasReturns !== undefined) {
-      yield hasReturns ? swapped(chunk) : chunk;
-      continue;
-    }
-    const end: number = isAfterReturn ? 0 : chunk.findIndex((byte) => byte === LINE_FEED || byte === CARRIAGE_RETURN);
-    const next = end < 0 ? undefined : chunk.subarray(end).find((byte) => byte !== CARRIAGE_RETURN);
-    if (next === undefined) {
-      isAfterReturn = end >= 0;
-      yield end < 0 ? chunk : chunk.subarray(0, end);
-      continue;
-    }
-    hasReturns = next !== LINE_FEED;
-    const whole = isAfterReturn ? Buffer.concat([Buffer.of(CARRIAGE_RETURN), chunk]) : chunk;
-    yield hasReturns ? swapped(whole) : whole;
-  }
-  if (hasReturns === undefined && isAfterReturn) yield Buffer.of(LINE_FEED);
-}
-
-function swapped(chunk: Buffer): Buffer {
-  return chunk.map((byte) => (byte === CARRIAGE_RETURN ? LINE_FEED : byte)) as Buffer;
 }

@@ -91,7 +91,7 @@ async function loadLibraries(): Promise<ConsoleLibraries> {
     return await loadConsoleLibraries();
   } catch {
     // Hide the cause, because it names the broker's files and these requests need no login. The suggested command prints it.
-    const remedy = 'In a clone, run `npm ci` without --omit=dev. `npx node src/platform/console-libraries/build.ts` shows the cause.';
+    const remedy = 'In a clone, run `npm ci` without --omit=dev. `node src/platform/console-libraries/build.ts` shows the cause.';
     throw new HttpError(503, 'BROKER_NOT_AVAILABLE', `This broker cannot bundle the console's libraries. ${remedy}`);
   }
 }

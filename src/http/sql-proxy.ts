@@ -38,8 +38,10 @@ const ofListeners = new WeakMap<ProxyOptions, ListenerProxyState>();
 export async function passSql(exchange: Exchange, context: RequestContext, options: ProxyOptions, head: Buffer | undefined): Promise<void> {
   const sockets = exchange.path.startsWith('/ws/') ? await import('../http-server/sql-socket.ts') : undefined;
   if (sockets !== undefined && head === undefined) throw sockets.needsSocket();
-  const shared = ofListeners.get(options) ?? { connections: new WorkerConnections(options.workerTls), kept: undefined };
-  ofListeners.set(options, shared);
+  const shared = ofListeners.getOrInsertComputed(options, () => ({
+    connections: new WorkerConnections(options.workerTls),
+    kept: undefined,
+  }));
   const ended = new AbortController();
   const [worker, response] = await reach(exchange, context, options, shared, await buildWorkerCall(exchange, context, ended.signal));
   const lost = (why: string) => new HttpError(502, 'NETWORK_EXCEPTION', `The worker ${worker.origin} ${why}`);

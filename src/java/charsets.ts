@@ -80,9 +80,9 @@ function singleByte(characterOf: (byte: number) => string): Charset {
   };
 }
 
-/** Decodes one byte with TextDecoder. It sets `stream`, because otherwise some versions of Node read windows-1252 as ISO-8859-1. */
+/** Decodes one byte with TextDecoder. */
 function webCharacter(label: string, byte: number): string {
-  return new TextDecoder(label).decode(Uint8Array.of(byte), { stream: true });
+  return new TextDecoder(label).decode(Uint8Array.of(byte));
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The cluster's features and their levels, as Kafka clients and tools know them. */
 
-import { FEATURE_LEVEL, MIGRATION_LEVEL, MIN_FEATURE_LEVEL, QUEUES_LEVEL, TRANSACTIONS_LEVEL } from '../metadata/feature-levels.ts';
+import { FEATURE_LEVEL, MIN_FEATURE_LEVEL } from '../metadata/feature-levels.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 
 /** The name of Flotilla's feature level, which determines the records and requests that brokers write. It is raised after an upgrade. */
@@ -23,8 +23,6 @@ const STREAMS_FEATURE = 'streams.version';
 
 /** A cluster feature as ApiVersions reports it: its name, the levels that this broker supports, and the current level. */
 export interface Feature {
-  /** The level of {@link CLUSTER_FEATURE} at which this feature is turned on. Undefined if it does not depend on that level. */
-  readonly follows?: number;
   readonly name: string;
   /** The lowest level that this broker supports. */
   readonly least: number;
@@ -38,8 +36,8 @@ export function featuresOf({ featureLevel }: Pick<MetadataImage, 'featureLevel'>
   return [
     { name: CLUSTER_FEATURE, least: MIN_FEATURE_LEVEL, highest: FEATURE_LEVEL, now: featureLevel },
     { name: GROUPS, least: 0, highest: 1, now: 1 },
-    { name: TRANSACTIONS_FEATURE, least: 0, highest: 2, now: featureLevel >= TRANSACTIONS_LEVEL ? 2 : 0, follows: TRANSACTIONS_LEVEL },
-    { name: SHARE_FEATURE, least: 0, highest: 1, now: featureLevel >= QUEUES_LEVEL ? 1 : 0, follows: QUEUES_LEVEL },
-    { name: STREAMS_FEATURE, least: 0, highest: 1, now: featureLevel >= MIGRATION_LEVEL ? 1 : 0, follows: MIGRATION_LEVEL },
+    { name: TRANSACTIONS_FEATURE, least: 0, highest: 2, now: 2 },
+    { name: SHARE_FEATURE, least: 0, highest: 1, now: 1 },
+    { name: STREAMS_FEATURE, least: 0, highest: 1, now: 1 },
   ];
 }

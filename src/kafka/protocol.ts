@@ -73,8 +73,10 @@ export class KafkaProtocol implements Protocol {
   #connectionOf(socket: Socket, operations: BrokerOperations): KafkaConnection {
     const { listener } = this.#options;
     const { broker } = operations;
-    const shared = sharedByBroker.get(operations) ?? { memory: new KafkaMemory(broker), turns: new RequestTurns(broker.environment) };
-    sharedByBroker.set(operations, shared);
+    const shared = sharedByBroker.getOrInsertComputed(operations, () => ({
+      memory: new KafkaMemory(broker),
+      turns: new RequestTurns(broker.environment),
+    }));
     const from = `${socket.remoteAddress}:${socket.remotePort}`;
     const connection = new KafkaConnection(socket, {
       operations,

@@ -6,7 +6,6 @@
 import { assert, must, unreachable } from '../base/assert.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import { type MetricsSubscriptionRecord, noMetricsSubscriptions, withMetricsSubscription } from './client-metrics.ts';
-import { BALANCER_LEVEL, KAFKA_PARITY_LEVEL } from './feature-levels.ts';
 import { type GroupConfigsRecord, noGroupConfigs, withGroupConfigs } from './group-configs.ts';
 import {
   ALL_ROLES,
@@ -49,6 +48,11 @@ import { emptySecurity } from './security.ts';
 import { applySecurityRecord, withoutLink } from './security-apply.ts';
 import { isSecurityRecord, type SecurityRecord } from './security-records.ts';
 
+/** From this feature level on, fencing a broker marks its replicas as lagging. Older entries must keep their meaning in a replay. */
+const LAGGING_LEVEL = 9;
+/** The first feature level with the balancer. */
+export const BALANCER_LEVEL = 17;
+
 export const emptyImage: MetadataImage = {
   index: 0,
   clusterId: undefined,
@@ -88,7 +92,7 @@ class ImageBuilder {
   readonly #before: MetadataImage;
   #clusterId: ClusterId | undefined;
   #featureLevel: number;
-  #formedAtLevel: number | undefined;
+  #isFormedWithBalancer: true | undefined;
   #brokers: ReadonlyMap<BrokerId, BrokerRegistration>;
   #brokerConfigs: MetadataImage['brokerConfigs'];
   #groupConfigs: MetadataImage['groupConfigs'];
@@ -120,7 +124,7 @@ class ImageBuilder {
     this.#before = image;
     this.#clusterId = image.clusterId;
     this.#featureLevel = image.featureLevel;
-    this.#formedAtLevel = image.formedAtLevel;
+    this.#isFormedWithBalancer = image.isFormedWithBalancer;
     this.#brokers = image.brokers;
     this.#brokerConfigs = image.brokerConfigs;
     this.#groupConfigs = image.groupConfigs;
@@ -157,7 +161,7 @@ class ImageBuilder {
         return;
       case 'clusterFormed':
         assert(this.#clusterId === undefined || this.#clusterId === record.clusterId, 'a cluster has one id', record);
-        if (this.#clusterId === undefined && this.#featureLevel >= BALANCER_LEVEL) this.#formedAtLevel = this.#featureLevel;
+        if (this.#clusterId === undefined && this.#featureLevel >= BALANCER_LEVEL) this.#isFormedWithBalancer = true;
         this.#clusterId = record.clusterId;
         this.#nextReplicaId = Math.max(this.#nextReplicaId, record.nextReplicaId);
         return;
@@ -324,7 +328,7 @@ class ImageBuilder {
       index,
       clusterId: this.#clusterId,
       featureLevel: this.#featureLevel,
-      formedAtLevel: this.#formedAtLevel,
+      isFormedWithBalancer: this.#isFormedWithBalancer,
       brokers: this.#brokers,
       brokerConfigs: this.#brokerConfigs,
       groupConfigs: this.#groupConfigs,
@@ -400,7 +404,7 @@ class ImageBuilder {
    * The alternative would be a record for each replica.
    */
   #fallOutOfSync(brokerIds: readonly BrokerId[]): void {
-    if (this.#featureLevel < KAFKA_PARITY_LEVEL) return;
+    if (this.#featureLevel < LAGGING_LEVEL) return;
     const away = new Set(brokerIds);
     for (const { topicId, partitions } of this.#topics.values()) {
       for (const current of this.#partitions.get(topicId) ?? partitions)

@@ -1,8 +1,7 @@
 /**
  * The binary encoding of a complete image. It is used by the StateStore, and for followers that are further behind than the log reaches.
  *
- *   u8 format (13, or 12 below feature level 18, 11 below 17, 10 below 16, 9 below 15, 8 below 14, 7 below 13, 6 below 10, 5 below 9,
- *     4 below 8, 3 below 5, 2 below 3, 1 below 2)
+ *   u8 format (13, or 12 below feature level 18). Formats 1 to 11 are only read.
  *   varint index, u8 formed, [uuid clusterId], varint featureLevel, varint nextReplicaId, varint nextProducerId
  *   varint brokers, for each by id:
  *     the body of a registerBroker record, u8 fenced
@@ -31,7 +30,7 @@
  *   from format 6: the highest schema ids, as in schema-ids.ts, and the settings of groups, as in group-configs.ts
  *   from format 10: the cluster's restore and the tombstones, as in restores.ts
  *   from format 11: the subscriptions to clients' metrics, as in client-metrics.ts, and the links, as in links.ts
- *   from format 12: varint formedAtLevel (0 if the cluster was formed below feature level 17), and only if there are any, the
+ *   from format 12: varint 17 if the cluster was formed at feature level 17 or later and else 0, and only if there are any, the
  *     cuts of links, as in link-cuts.ts
  *
  * A partition's `replicas` are: varint count, for each: varint replicaId, varint index into the d disks.
@@ -43,21 +42,9 @@ import { must } from '../base/assert.ts';
 import { Effort, runToEnd, type Sliced } from '../base/effort.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import { ByteReader, ByteWriter, MalformedRecordError } from '../rsm/codec.ts';
+import { BALANCER_LEVEL } from './apply.ts';
 import { noMetricsSubscriptions, readMetricsSubscriptions, writeMetricsSubscriptions } from './client-metrics.ts';
-import {
-  BALANCER_LEVEL,
-  JOBS_LEVEL,
-  KAFKA_PARITY_LEVEL,
-  MACHINES_LEVEL,
-  MIGRATION_LEVEL,
-  MOVING_REPLICAS_LEVEL,
-  OPERATIONS_LEVEL,
-  SAFE_DEFAULTS_LEVEL,
-  SECURITY_LEVEL,
-  TEAMS_LEVEL,
-  TIERS_LEVEL,
-  WORKERS_LEVEL,
-} from './feature-levels.ts';
+import { SAFE_DEFAULTS_LEVEL } from './feature-levels.ts';
 import {
   readBrokerState,
   readFeatureLevel,
@@ -98,23 +85,11 @@ import { readSecurity, writeSecurity } from './security-checkpoint.ts';
 
 /** The format from before replicas could move. */
 const FIRST_FORMAT = 1;
-const MOVES_FORMAT = 2;
 const OPERATIONS_FORMAT = 3;
 const SECURITY_FORMAT = 4;
 const MACHINES_FORMAT = 5;
+/** Formats 7 to 9 have the same layout. */
 const KAFKA_PARITY_FORMAT = 6;
-/**
- * Format 7 has the same layout as format 6. It needs its own number because ACLs may now name connectors, which an earlier release would
- * take for corruption.
- */
-const WORKERS_FORMAT = 7;
-/** Format 8 has the same layout as format 6, with more kinds of security records. */
-const TEAMS_FORMAT = 8;
-/**
- * Format 9 has the same layout as format 6. Its own number makes earlier releases, which do not check the feature level, refuse the
- * checkpoint.
- */
-const JOBS_FORMAT = 9;
 const TIERS_FORMAT = 10;
 const MIGRATION_FORMAT = 11;
 const BALANCER_FORMAT = 12;
@@ -126,54 +101,36 @@ const HAS_MOVED_KEYS = 2;
 /** The estimated cost of encoding one partition, in the units of base/effort.ts. It decides how often the encoder yields to other work. */
 const PARTITION_EFFORT = 10;
 
-function formatOf(featureLevel: number): number {
-  // The format follows the feature level, because brokers of an earlier release may exist until it is raised, and cannot read later
-  // formats.
-  if (featureLevel < MOVING_REPLICAS_LEVEL) return FIRST_FORMAT;
-  if (featureLevel < OPERATIONS_LEVEL) return MOVES_FORMAT;
-  if (featureLevel < SECURITY_LEVEL) return OPERATIONS_FORMAT;
-  if (featureLevel < MACHINES_LEVEL) return SECURITY_FORMAT;
-  if (featureLevel < KAFKA_PARITY_LEVEL) return MACHINES_FORMAT;
-  if (featureLevel < WORKERS_LEVEL) return KAFKA_PARITY_FORMAT;
-  if (featureLevel < TEAMS_LEVEL) return WORKERS_FORMAT;
-  if (featureLevel < JOBS_LEVEL) return TEAMS_FORMAT;
-  if (featureLevel < TIERS_LEVEL) return JOBS_FORMAT;
-  if (featureLevel < MIGRATION_LEVEL) return TIERS_FORMAT;
-  if (featureLevel < BALANCER_LEVEL) return MIGRATION_FORMAT;
-  return featureLevel < SAFE_DEFAULTS_LEVEL ? BALANCER_FORMAT : SAFE_DEFAULTS_FORMAT;
-}
-
 export function encodeImage(image: MetadataImage): Uint8Array {
   return runToEnd(encodeImageInSlices(image));
 }
 
 export function* encodeImageInSlices(image: MetadataImage): Sliced<Uint8Array> {
   const effort = new Effort();
-  const format = formatOf(image.featureLevel);
+  // Brokers of the previous release may run until the level is raised, and they cannot read a later format.
+  const format = image.featureLevel < SAFE_DEFAULTS_LEVEL ? BALANCER_FORMAT : SAFE_DEFAULTS_FORMAT;
   const w = new ByteWriter().u8(format).varint(image.index);
   w.u8(image.clusterId === undefined ? 0 : 1);
   if (image.clusterId !== undefined) w.uuid(image.clusterId);
   w.varint(image.featureLevel).varint(image.nextReplicaId).varint(image.nextProducerId);
   w.varint(image.brokers.size);
-  for (const broker of [...image.brokers.values()].sort((a, b) => a.brokerId - b.brokerId)) writeBroker(w, broker, format);
-  if (format >= OPERATIONS_FORMAT) {
-    writeBrokerConfigs(w, image.brokerConfigs);
-    w.varint(image.removedDirectories.size);
-    for (const directoryId of [...image.removedDirectories].sort()) w.uuid(directoryId);
-  }
+  for (const broker of [...image.brokers.values()].sort((a, b) => a.brokerId - b.brokerId)) writeBroker(w, broker);
+  writeBrokerConfigs(w, image.brokerConfigs);
+  w.varint(image.removedDirectories.size);
+  for (const directoryId of [...image.removedDirectories].sort()) w.uuid(directoryId);
   w.varint(image.topics.size);
   for (const topicId of [...image.topics.keys()].sort()) {
-    yield* writeTopic(w, must(image.topics.get(topicId), 'topic', topicId), format, effort);
+    yield* writeTopic(w, must(image.topics.get(topicId), 'topic', topicId), effort);
   }
-  if (format >= OPERATIONS_FORMAT) writeQuorum(w, image);
-  if (format >= SECURITY_FORMAT) writeSecurity(w, image.security);
-  if (format >= KAFKA_PARITY_FORMAT) writeSchemaIds(w, image.schemaIds);
-  if (format >= KAFKA_PARITY_FORMAT) writeGroupConfigs(w, image.groupConfigs);
-  if (format >= TIERS_FORMAT) writeRestores(w, image);
-  if (format >= MIGRATION_FORMAT) writeMetricsSubscriptions(w, image.metricsSubscriptions);
-  if (format >= MIGRATION_FORMAT) writeLinks(w, image.links);
-  if (format >= BALANCER_FORMAT) w.varint(image.formedAtLevel ?? 0);
-  if (format >= BALANCER_FORMAT && image.linkCuts !== undefined) writeLinkCuts(w, image.linkCuts);
+  writeQuorum(w, image);
+  writeSecurity(w, image.security);
+  writeSchemaIds(w, image.schemaIds);
+  writeGroupConfigs(w, image.groupConfigs);
+  writeRestores(w, image);
+  writeMetricsSubscriptions(w, image.metricsSubscriptions);
+  writeLinks(w, image.links);
+  w.varint(image.isFormedWithBalancer ? BALANCER_LEVEL : 0);
+  if (image.linkCuts !== undefined) writeLinkCuts(w, image.linkCuts);
   return w.finish();
 }
 
@@ -209,14 +166,14 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
   const restores = format >= TIERS_FORMAT ? readRestores(r) : {};
   const metricsSubscriptions = format >= MIGRATION_FORMAT ? readMetricsSubscriptions(r) : noMetricsSubscriptions;
   const links = format >= MIGRATION_FORMAT ? readLinks(r) : undefined;
-  const formedAtLevel = format >= BALANCER_FORMAT ? r.varint() : 0;
+  const isFormedWithBalancer = format >= BALANCER_FORMAT && r.varint() > 0;
   const linkCuts = format >= BALANCER_FORMAT && r.remaining > 0 ? readLinkCuts(r) : undefined;
   r.end();
   const numbers = { index, featureLevel, nextReplicaId, nextProducerId };
   return {
     ...numbers,
     clusterId,
-    formedAtLevel: formedAtLevel === 0 ? undefined : formedAtLevel,
+    isFormedWithBalancer: isFormedWithBalancer || undefined,
     brokers,
     brokerConfigs,
     groupConfigs,
@@ -248,11 +205,11 @@ function readQuorum(r: ByteReader): Pick<MetadataImage, 'controllers' | 'recover
   return { controllers, recovery: r.u8() === 0 ? undefined : readRecovery(r) };
 }
 
-function writeBroker(w: ByteWriter, broker: BrokerRegistration, format: number): void {
+function writeBroker(w: ByteWriter, broker: BrokerRegistration): void {
   writeRegistrationInfo(w, broker);
   w.u8(broker.fenced ? 1 : 0);
-  if (format >= OPERATIONS_FORMAT) writeRoles(w.u8(brokerStates.indexOf(broker.state)), broker.roles);
-  if (format >= MACHINES_FORMAT) writeOptional(w, broker.machine);
+  writeRoles(w.u8(brokerStates.indexOf(broker.state)), broker.roles);
+  writeOptional(w, broker.machine);
 }
 
 function writeBrokerConfigs(w: ByteWriter, brokerConfigs: MetadataImage['brokerConfigs']): void {
@@ -280,7 +237,7 @@ function readBroker(r: ByteReader, format: number): BrokerRegistration {
   return machine === undefined ? broker : { ...broker, machine };
 }
 
-function* writeTopic(w: ByteWriter, topic: TopicImage, format: number, effort: Effort): Sliced {
+function* writeTopic(w: ByteWriter, topic: TopicImage, effort: Effort): Sliced {
   w.uuid(topic.topicId).string(topic.name).strings(topic.configs);
   const disks = new DiskTable();
   for (const partition of topic.partitions) {
@@ -296,19 +253,17 @@ function* writeTopic(w: ByteWriter, topic: TopicImage, format: number, effort: E
       .varint(leader ?? 0)
       .varint(leaderEpoch);
     writeReplicas(w, replicas, disks);
-    if (format !== FIRST_FORMAT) writeMoves(w, partition, disks);
-    if (format >= OPERATIONS_FORMAT) writeRecoveries(w, partition, format);
+    writeMoves(w, partition, disks);
+    writeRecoveries(w, partition);
     if (effort.spend(PARTITION_EFFORT)) yield;
   }
-  if (format >= KAFKA_PARITY_FORMAT) writeLagging(w, topic.partitions);
-  if (format < TIERS_FORMAT) return;
+  writeLagging(w, topic.partitions);
   writeSourceOfTopic(w, topic.source);
-  if (format < MIGRATION_FORMAT) return;
   const { mirror, keysMovedAtMs } = topic;
   w.u8((mirror === undefined ? 0 : HAS_MIRROR) | (keysMovedAtMs === undefined ? 0 : HAS_MOVED_KEYS));
   if (mirror !== undefined) writeMirror(w, mirror);
   if (keysMovedAtMs !== undefined) w.varint(keysMovedAtMs);
-  if (format >= BALANCER_FORMAT) writePlacements(w, topic.partitions);
+  writePlacements(w, topic.partitions);
 }
 
 function writeMoves(w: ByteWriter, { configuration, targetEpoch, target, failed }: PartitionImage, disks: DiskTable): void {
@@ -322,11 +277,11 @@ function writeMoves(w: ByteWriter, { configuration, targetEpoch, target, failed 
   for (const replicaId of failed) w.varint(replicaId);
 }
 
-function writeRecoveries(w: ByteWriter, { owedReplicas, recoveries }: PartitionImage, format: number): void {
+function writeRecoveries(w: ByteWriter, { owedReplicas, recoveries }: PartitionImage): void {
   w.varint(owedReplicas).varint(recoveries.length);
   for (const { groupGeneration, replicaId, brokerId, endOffset, lastTerm, leaderEpoch, atMs, restart } of recoveries) {
     w.varint(groupGeneration).varint(replicaId).varint(brokerId).varint(endOffset).varint(lastTerm).varint(leaderEpoch).varint(atMs);
-    if (format >= BALANCER_FORMAT) writeRecoveryEnd(w, restart);
+    writeRecoveryEnd(w, restart);
   }
 }
 

@@ -20,17 +20,14 @@ export interface MetadataImage extends RestoresImage {
   readonly index: number;
   readonly clusterId: ClusterId | undefined;
   readonly featureLevel: number;
-  /**
-   * The feature level at which the cluster was first formed. Undefined if that was below 17. It lets new clusters have safer defaults for
-   * some settings, while an upgraded cluster keeps its old defaults.
-   */
-  readonly formedAtLevel?: number | undefined;
+  /** Whether the cluster was formed at feature level 17 or later. */
+  readonly isFormedWithBalancer?: true | undefined;
   readonly brokers: ReadonlyMap<BrokerId, BrokerRegistration>;
   /** Settings by broker. The key `undefined` holds the cluster-wide defaults. */
   readonly brokerConfigs: ReadonlyMap<BrokerId | undefined, ReadonlyMap<string, string>>;
-  /** The settings of groups. Empty below feature level 9. */
+  /** The settings of groups. */
   readonly groupConfigs: GroupConfigs;
-  /** The subscriptions to clients' metrics. Empty below feature level 16. */
+  /** The subscriptions to clients' metrics. */
   readonly metricsSubscriptions: MetricsSubscriptions;
   /** The data directories of removed brokers. A broker that tries to register with one of them is refused. */
   readonly removedDirectories: ReadonlySet<DirectoryId>;
@@ -38,13 +35,13 @@ export interface MetadataImage extends RestoresImage {
   readonly topicIds: ReadonlyMap<string, TopicId>;
   readonly nextReplicaId: number;
   readonly nextProducerId: number;
-  /** The members of the metadata quorum. Undefined below feature level 3, where they are the voters that formed the cluster. */
+  /** The members of the metadata quorum. Undefined until the first controller has recorded them. */
   readonly controllers: ControllersImage | undefined;
   /** The last recovery of the metadata quorum from a single survivor. */
   readonly recovery: QuorumRecovery | undefined;
-  /** Users, ACLs, quotas and delegation tokens. Empty below feature level 5. */
+  /** Users, ACLs, quotas and delegation tokens. */
   readonly security: SecurityImage;
-  /** The highest schema ids. Undefined below feature level 9, and until the registry stores a schema. */
+  /** The highest schema ids. Undefined until the registry stores a schema. */
   readonly schemaIds?: SchemaIdsImage | undefined;
   /** The links to other clusters, or undefined if there are none. */
   readonly links?: Links | undefined;
@@ -188,10 +185,10 @@ export interface PartitionImage {
    * `target`.
    */
   readonly failed: readonly ReplicaId[];
-  /** The brokers whose replicas are not in sync, sorted. Not set if there are none, or below feature level 9. See lagging.ts. */
+  /** The brokers whose replicas are not in sync, sorted. Not set if there are none. See lagging.ts. */
   readonly lagging?: readonly BrokerId[];
   /**
-   * Set if an operator chose the partition's brokers, from feature level 17. The balancer then moves the partition only to keep its data
+   * Set if an operator chose the partition's brokers. The balancer then moves the partition only to keep its data
    * safe, and not to even out load.
    */
   readonly pinned?: true;
@@ -237,7 +234,7 @@ export interface ReplicaTarget {
    * they are kept until the leader reports a configuration for this reassignment.
    */
   readonly leaving: readonly ReplicaAssignment[];
-  /** Why the balancer started this move. Not set if the move did not come from the balancer, or below feature level 17. */
+  /** Why the balancer started this move. Not set if the move did not come from the balancer. */
   readonly reason?: MoveReason;
 }
 

@@ -27,7 +27,5 @@ export function mayBeSharedProducerId(image: MetadataImage, producerId: number):
 }
 
 function hasPromotedTopics({ topics }: MetadataImage): boolean {
-  const found = withPromotions.get(topics) ?? [...topics.values()].some(({ mirror }) => mirror?.promotion !== undefined);
-  withPromotions.set(topics, found);
-  return found;
+  return withPromotions.getOrInsertComputed(topics, () => [...topics.values()].some(({ mirror }) => mirror?.promotion !== undefined));
 }

@@ -81,7 +81,6 @@ import {
   recordCodec,
 } from '../rsm/codec.ts';
 import { type MetricsSubscriptionRecord, metricsSubscriptionBodies } from './client-metrics.ts';
-import { JOBS_LEVEL } from './feature-levels.ts';
 import {
   readBrokerState,
   readFeatureLevel,
@@ -470,11 +469,12 @@ const bodies: BodyCodecs<MetadataRecord> = {
 const version0 = recordCodec(bodies, 0);
 const version1 = recordCodec(bodies, 1);
 
+const FIRST_LEVEL_IN_VERSION_1 = 14;
 /** The types of record that have a version 1. */
 const HAVE_VERSION_1 = new Set([bodies.featureLevel.number, bodies.setLink.number, bodies.topicMirror.number]);
 
 function isVersion1(record: MetadataRecord): boolean {
-  if (record.type === 'featureLevel') return record.level >= JOBS_LEVEL;
+  if (record.type === 'featureLevel') return record.level >= FIRST_LEVEL_IN_VERSION_1;
   return (record.type === 'setLink' || record.type === 'topicMirror') && needsVersion1(record);
 }
 

@@ -30,14 +30,13 @@
  */
 import { copyOf } from '../base/bytes.ts';
 import { type BodyCodecs, type ByteReader, type ByteWriter, MalformedRecordError, recordCodec } from '../rsm/codec.ts';
-import { type Acl, isLent } from '../security/acl.ts';
+import type { Acl } from '../security/acl.ts';
 import type { ScramCredential, ScramMechanism } from '../security/credential.ts';
 import type { DelegationToken } from '../security/delegation-token.ts';
 import type { Claim } from '../security/groups.ts';
 import { kafkaNumbers, type Numbering, storedResourceTypes as resourceType } from '../security/kafka-numbers.ts';
 import type { Owner } from '../security/owner.ts';
 import { type QuotaEntity, type QuotaKey, quotaKeys } from '../security/quota.ts';
-import { MIGRATION_LEVEL, SECURITY_LEVEL, TEAMS_LEVEL, WORKERS_LEVEL } from './feature-levels.ts';
 
 /** A metadata record that changes users, ACLs, quotas, delegation tokens or the members of user groups. */
 export type SecurityRecord =
@@ -123,15 +122,6 @@ export const securityBodies: BodyCodecs<SecurityRecord> = {
     read: (r) => ({ type: 'addCopiedAcl', acl: readAcl(r), link: r.string() }),
   },
 };
-
-/** The feature level from which all brokers can read the record. */
-export function levelOfRecord(record: SecurityRecord): number {
-  if (record.type === 'addCopiedAcl') return MIGRATION_LEVEL;
-  if (securityBodies[record.type].number >= securityBodies.addGroupAcl.number) return TEAMS_LEVEL;
-  if (record.type !== 'addAcl') return SECURITY_LEVEL;
-  if (isLent(record.acl.resourceType)) return TEAMS_LEVEL;
-  return record.acl.resourceType === 'connector' ? WORKERS_LEVEL : SECURITY_LEVEL;
-}
 
 /** Reads these records and no others. */
 export const securityCodec = recordCodec(securityBodies, 0);

@@ -1,9 +1,12 @@
-import { crc32c as plain } from '../record/crc32c.ts';
+import * as zlib from 'node:zlib';
 import type { Crc32c } from '../record/types.ts';
-import { nativeCrc } from './native/crc.ts';
+import { crcLibrary } from './native/napi-library.ts';
+
+/** `@types/node` lacks this function, and so do Bun and Deno, on which the SDK also runs. */
+const { crc32c: builtIn } = zlib as { readonly crc32c?: Crc32c };
 
 /**
- * CRC32C using the processor's instruction, at about 4 GB/s, or in JavaScript if the native library does not load. `seed` is the checksum
- * of the preceding bytes.
+ * Returns the unsigned CRC32C (RFC 3720, appendix B.4) of `bytes`. `seed` is the checksum of the preceding bytes. On Node it needs no
+ * native package, so an application can be bundled into one file.
  */
-export const nativeCrc32c: Crc32c = nativeCrc?.crc32c ?? plain;
+export const crc32c: Crc32c = (bytes, seed = 0) => (builtIn ?? crcLibrary().crc32c)(bytes, seed >>> 0);

@@ -1,5 +1,5 @@
 /** Implements {@link Cryptography} with `node:crypto`. */
-import crypto, { createHash, createHmac, pbkdf2Sync, randomBytes, timingSafeEqual } from 'node:crypto';
+import crypto, { createHmac, pbkdf2Sync, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { Cryptography } from '../base/cryptography.ts';
 
 const HASH_BYTES = { sha256: 32, sha512: 64 } as const;
@@ -9,8 +9,6 @@ const HASH_BYTES = { sha256: 32, sha512: 64 } as const;
  * output as a Buffer, would cost three times as much.
  */
 const hash: Cryptography['hash'] = (name, data) => {
-  // Fall back to `createHash` before Node 20.12, which added `crypto.hash`.
-  if (crypto.hash === undefined) return createHash(name).update(data).digest();
   const digest = crypto.hash(name, data, 'binary');
   const bytes = Buffer.alloc(digest.length);
   for (let at = 0; at < digest.length; at++) bytes[at] = digest.charCodeAt(at);

@@ -13,7 +13,7 @@ export const nodeEnvironment: Environment = {
   monotonicMs: () => performance.now(),
   wallMs: () => Date.now(),
   after(ms, task) {
-    // A negative delay is legitimate: a deadline has just passed. Clamp it, because newer versions of Node warn about it.
+    // A negative delay is legitimate: a deadline has just passed. Clamp it, because Node warns about it.
     const timeout = setTimeout(task, Math.max(0, Math.min(ms, MAX_TIMER_MS)));
     return { cancel: () => clearTimeout(timeout) };
   },

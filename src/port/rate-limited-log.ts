@@ -15,7 +15,7 @@ export class RateLimitedLog {
 
   /**
    * Logs a warning, unless its kind was logged within the last minute. The field `suppressed` counts the lines of this kind that were
-   * dropped since the previous one. `unsaid` is its deprecated name.
+   * dropped since the previous one.
    */
   warn(event: string, kind: string, fields: LogFields): void {
     const nowMs = performance.now();
@@ -26,6 +26,6 @@ export class RateLimitedLog {
     }
     this.#logged.set(kind, { untilMs: nowMs + LOG_INTERVAL_MS, suppressed: 0 });
     const suppressed = logged?.suppressed ?? 0;
-    this.#log.warn(event, { ...fields, ...(suppressed > 0 && { suppressed, unsaid: suppressed }) });
+    this.#log.warn(event, { ...fields, ...(suppressed > 0 && { suppressed }) });
   }
 }

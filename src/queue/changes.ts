@@ -1,6 +1,6 @@
 /**
- * The changes of a partition's queues. They are the records of its entries of the kind `queue`, since feature level 12. The frame is in
- * src/rsm/codec.ts. The bodies (version 0) have these fields, in order:
+ * The changes of a partition's queues. They are the records of its entries of the kind `queue`. The frame is in src/rsm/codec.ts. The
+ * bodies (version 0) have these fields, in order:
  *
  *    1 started   string groupId, varint offset, varint partitionCount
  *    2 removed   string groupId
@@ -16,18 +16,18 @@
  *   11 discarded string groupId, offsets
  *   12 trimmed   varint offset
  *   13 held      varint offset, varint untilMs, varint nowMs
- *   14 counted   string groupId, varint sinceMs (since feature level 13)
- *   15 trimmedAt varint offset, varint atMs (since feature level 13)
- *   16 explained string groupId, offsets, string message (since feature level 14)
- *   17 refunded  string groupId, offsets (since feature level 14)
- *   30 fenced    string groupId, varint metadataVersion (since feature level 14)
+ *   14 counted   string groupId, varint sinceMs
+ *   15 trimmedAt varint offset, varint atMs
+ *   16 explained string groupId, offsets, string message
+ *   17 refunded  string groupId, offsets
+ *   30 fenced    string groupId, varint metadataVersion
  *   20 to 26 are in ids/changes.ts
  *   40 to 44 are in schedules/changes.ts
  *   50 is in mirror.ts
  *   51 to 54 are in copy/changes.ts
  *   60 is in expired-positions.ts
- *   61 traced    string groupId, offsets, string stack (since feature level 17)
- *   62 suspected string groupId, offsets, varint lostLocks (since feature level 17)
+ *   61 traced    string groupId, offsets, string stack
+ *   62 suspected string groupId, offsets, varint lostLocks
  *   70 discardNoted string groupId, offsets (since feature level 18)
  *
  * Offsets are ascending: varint runs, and for each: varint offsets skipped since the previous run (or since 0), varint length.

@@ -1,6 +1,6 @@
 /**
  * The positions of the groups that have expired on a partition (ADR 33). A worker that returns continues from there, so it neither
- * repeats finished jobs nor skips new ones. Since feature level 17.
+ * repeats finished jobs nor skips new ones.
  *
  * The change 60, `expired`, replaces a group's state by its position: string groupId, varint offset, varint partitionCount.
  * Section 60 of the snapshot holds: varint positions, and for each by group id the same fields.

@@ -1,6 +1,6 @@
 /**
- * How far a partition has come as a mirror (ADR 50). Since feature level 16. The change 50, `mirror`, holds the whole state, and is
- * the only change of its entry. Section 50 of the snapshot holds the same fields:
+ * How far a partition has come as a mirror (ADR 50). The change 50, `mirror`, holds the whole state, and is the only change of its entry.
+ * Section 50 of the snapshot holds the same fields:
  *
  *   varint generation, u8 phase (its place in `mirrorPhases`), varint offset, varint stableOffset, varint sourceEpoch + 1,
  *   varint epochOffset, varint sourceEnd + 1, varint beganMs, varint caughtUpMs, varint skipped, string reason, string doubt,

@@ -1,6 +1,5 @@
 /**
- * What workers have said about failed records, since feature level 14. Records with the same text share it. All replicas must use the same
- * bounds.
+ * What workers have said about failed records. Records with the same text share it. All replicas must use the same bounds.
  *
  * Section 1 of the snapshot has for each group the reasons of its open records, and then those of its dead ones: varint records, and for
  * each by offset: varint offset - previous offset, varint number of its text, and a string if that is the next new number, from 0 on.

@@ -1,8 +1,8 @@
 /**
- * The queues of a partition in its log's snapshots, since feature level 12. A partition without queues and holds stores only its producer
- * state, which begins with the byte 1 or 2. The types are those of src/rsm/codec.ts:
+ * The queues of a partition in its log's snapshots. A partition without queues and holds stores only its producer state, which begins with
+ * the byte 1 or 2. The types are those of src/rsm/codec.ts:
  *
- *   u8 3, or 4 if a group counts its losses (since feature level 13), or 5 if it has a section (since level 14)
+ *   u8 version: 5. Versions 3 and 4 are still read.
  *   varint holds, for each: varint offset, varint untilMs
  *   varint groups, for each by id:
  *     string groupId, varint nextOffset, varint partitionCount, varint lost
@@ -31,7 +31,7 @@ import type { RecordTable } from './record-table.ts';
 import { schedulesSection } from './schedules/snapshot.ts';
 import { groupSection, type SnapshotSection, sorted } from './snapshot-section.ts';
 
-const VERSION = 3;
+const FIRST_VERSION = 3;
 const WITH_LOSSES = 4;
 const WITH_SECTIONS = 5;
 
@@ -77,10 +77,7 @@ const suspectsSection = groupSection({
   },
 });
 
-/** The sections about failed deliveries that feature level 17 has added. A queue works without them. */
-export const FAILURE_SECTIONS: readonly SnapshotSection[] = [stacksSection, suspectsSection];
-
-/** The snapshot section with each group's discarded records, since feature level 18. ids/offset-set.ts specifies the format of a set. */
+/** The snapshot section with each group's discarded records, from feature level 18 on. ids/offset-set.ts specifies the format of a set. */
 export const discardsSection = groupSection({
   number: 70,
   isEmpty: ({ discarded }) => discarded.blocks === 0,
@@ -97,7 +94,8 @@ const SECTIONS: readonly SnapshotSection[] = [
   mirrorSection,
   ...copySections,
   expiredSection,
-  ...FAILURE_SECTIONS,
+  stacksSection,
+  suspectsSection,
   discardsSection,
 ];
 
@@ -110,16 +108,14 @@ export function joinSnapshot(
   if (queues === undefined) return producers;
   const sections = SECTIONS.filter((section) => !section.isEmpty(queues) && !omitted.includes(section));
   if (queues.isEmpty && sections.length === 0) return producers;
-  const hasLosses = [...queues.groups.values()].some(({ losses }) => losses !== undefined);
-  const version = sections.length > 0 ? WITH_SECTIONS : hasLosses ? WITH_LOSSES : VERSION;
-  const w = new ByteWriter(producers.length + capacityFor(queues)).u8(version).varint(queues.holds.length);
+  const w = new ByteWriter(producers.length + capacityFor(queues)).u8(WITH_SECTIONS).varint(queues.holds.length);
   for (const { offset, untilMs } of queues.holds) w.varint(offset).varint(untilMs);
   w.varint(queues.groups.size);
   for (const [groupId, state] of sorted(queues.groups)) {
     writeQueue(w.string(groupId), state);
-    if (version >= WITH_LOSSES) writeLosses(w, state.losses);
+    writeLosses(w, state.losses);
   }
-  if (version === WITH_SECTIONS) w.varint(sections.length);
+  w.varint(sections.length);
   for (const section of sections) section.write(w.u8(section.number), queues);
   return w.bytes(producers).view();
 }
@@ -135,7 +131,7 @@ function capacityFor({ groups, ids, parts }: PartitionQueues): number {
 /** Splits a partition's snapshot into the producer state and the queue state. It is the inverse of {@link joinSnapshot}. */
 export function splitSnapshot(bytes: Uint8Array): { readonly producers: Uint8Array; readonly queues: PartitionQueues | undefined } {
   const version = bytes[0] ?? 0;
-  if (version < VERSION || version > WITH_SECTIONS) return { producers: bytes, queues: undefined };
+  if (version < FIRST_VERSION || version > WITH_SECTIONS) return { producers: bytes, queues: undefined };
   const r = new ByteReader(bytes.subarray(1));
   const queues = new PartitionQueues();
   queues.holds = Array.from({ length: r.count(2) }, () => ({ offset: r.varint(), untilMs: r.varint() }));

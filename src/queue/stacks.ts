@@ -1,6 +1,5 @@
 /**
- * The stacks of the errors that failed records had, since feature level 17. Records with the same stack share it. All replicas must use the
- * same bounds.
+ * The stacks of the errors that failed records had. Records with the same stack share it. All replicas must use the same bounds.
  *
  * Section 61 of the snapshot has for each group the stacks of its open, dead and uncopied records. Each list has the format of reasons.ts.
  */

@@ -592,7 +592,7 @@ class GroupHost implements RaftHost, ReplicaHost {
 
   #heartbeat(from: BrokerId, heartbeat: NodeHeartbeat): void {
     if (!this.#heartbeats.received(from, heartbeat)) return;
-    this.#lanes.setNumbered(from, heartbeat.numbersFrames ?? false);
+    this.#lanes.setNumbered(from, true);
     if (heartbeat.hasSmallWriters) this.smallWriters.reportedByPeer();
     this.#inbox.receive(from, heartbeat.messages);
     if (heartbeat.wake) this.#quiescence.wakeLedWith(from);

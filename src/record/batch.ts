@@ -327,7 +327,7 @@ export function checkCrc(batch: Uint8Array, header: BatchHeader, crc32c: Crc32c)
 }
 
 function decompress(payload: Uint8Array, name: CompressionName, options: DecodeOptions): Uint8Array {
-  const codec = options.compression.reader(name);
+  const codec = options.compression.get(name);
   try {
     if (options.borrows && codec.lend !== undefined) return codec.lend(payload, options.maxBytes);
     return codec.decompress(payload, options.maxBytes);

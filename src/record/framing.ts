@@ -1,11 +1,11 @@
 /**
  * The forms of compressed records that every client reads. A codec's format allows more, and clients differ in what they do with the rest:
- * librdkafka stops after the first gzip member and refuses bytes after an lz4 frame, and Node's zstd stops after the first frame.
+ * librdkafka stops after the first gzip member and refuses bytes after an lz4 frame, and zstd in older Nodes stops after the first frame.
  */
 import { invalidBatch } from './batch.ts';
 import { isLinked, lz4Blocks } from './lz4-frame.ts';
 import type { CompressionName } from './types.ts';
-import { firstZstdFrameSize } from './zstd/frames.ts';
+import { singleZstdFrame } from './zstd-frame.ts';
 
 /**
  * Whether `stored`, which has decompressed to `plainBytes`, is one gzip member or one frame, with nothing after it.
@@ -22,7 +22,7 @@ export function isSingleFrame(codec: CompressionName, stored: Uint8Array, plainB
       if (isLinked(stored)) throw invalidBatch("its lz4 blocks are linked, and Kafka's Java client reads only independent blocks");
       return lz4Blocks(stored)?.end === stored.length;
     case 'zstd':
-      return firstZstdFrameSize(stored) === stored.length;
+      return singleZstdFrame(stored) !== undefined;
     default:
       return true;
   }

@@ -51,16 +51,11 @@ export function isLinked(frame: Uint8Array): boolean {
   return ((frame[DESCRIPTOR_AT] ?? 0) & Flag.independent) === 0;
 }
 
-/** Whether the descriptor is valid, and names independent blocks. */
+/** Whether the descriptor is intact, and names independent blocks of a known size, no dictionary and no reserved bit. */
 export function hasUsualDescriptor(frame: Uint8Array): boolean {
-  return !isLinked(frame) && hasValidDescriptor(frame);
-}
-
-/** Whether the descriptor is intact, and names blocks of a known size, no dictionary and no reserved bit. */
-export function hasValidDescriptor(frame: Uint8Array): boolean {
   const flags = frame[DESCRIPTOR_AT] ?? 0;
   const sizes = frame[DESCRIPTOR_AT + 1] ?? 0;
-  if ((flags & ~(Flag.independent | Flag.blockChecksums | Flag.contentSize | Flag.contentChecksum)) !== VERSION_1) return false;
+  if ((flags & ~(Flag.blockChecksums | Flag.contentSize | Flag.contentChecksum)) !== (VERSION_1 | Flag.independent)) return false;
   if ((sizes & 0x0f) !== 0 || !BLOCK_BYTES[sizes >> 4]) return false;
   const end = descriptorEnd(flags);
   return frame[end] === headerChecksum(frame, end);

@@ -7,8 +7,8 @@
  *
  * Kafka keeps the coordinator's epoch where we keep the serial. Clients read only the key. See ADR 21.
  *
- * From feature level 17, a failover may write a rollback marker (ADR 55). It is an abort marker whose value has the version 0x5242,
- * and whose base sequence says over how many offsets it reaches back.
+ * A failover may write a rollback marker (ADR 55). It is an abort marker whose value has the version 0x5242, and whose base sequence says
+ * over how many offsets it reaches back.
  */
 import { readInt16, readInt32, writeInt32 } from '../base/big-endian.ts';
 import { FlotillaError } from '../base/errors.ts';

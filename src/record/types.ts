@@ -48,5 +48,5 @@ export interface Compression {
   decompress(bytes: Uint8Array, maxBytes: number): Uint8Array;
 }
 
-/** CRC32C, continuing from `seed`. It is native in the broker and JavaScript in the client. */
+/** CRC32C, continuing from `seed`. */
 export type Crc32c = (bytes: Uint8Array, seed?: number) => number;

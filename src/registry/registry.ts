@@ -159,7 +159,6 @@ function refusalFor({ code, message }: FlotillaError): Refusal {
   if (code === 'POLICY_VIOLATION') return new Refusal('NOT_PERMITTED', message);
   if (code === 'MESSAGE_TOO_LARGE') return new Refusal('TOO_LARGE', `The change is too large for the topic _schemas: ${message}`);
   if (code === 'THROTTLING_QUOTA_EXCEEDED') return new Refusal('TOO_MANY_WRITES', message);
-  if (code === 'UNSUPPORTED_VERSION') return new Refusal('NOT_PERMITTED', `The registry cannot store this yet: ${message}`);
   const isLate = code === 'REQUEST_TIMED_OUT' || code === 'ABORTED';
   return new Refusal(isLate ? 'TIMED_OUT' : 'STORE_FAILED', `The registry cannot use its store: ${message}`);
 }

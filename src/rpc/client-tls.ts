@@ -1,4 +1,4 @@
-/** The client side of TLS, for both gRPC dialers. It also runs on Node 20. */
+/** The client side of TLS, for both gRPC dialers. */
 import { isIP, type Socket } from 'node:net';
 import { type ConnectionOptions, connect, createSecureContext, type SecureContextOptions, type TLSSocket } from 'node:tls';
 import { FlotillaError, messageOf, sentenceOf } from '../base/errors.ts';

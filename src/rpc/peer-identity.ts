@@ -3,7 +3,7 @@
  * broker's identity. All values are text.
  *
  *   flotilla-cluster-id, flotilla-broker-id, flotilla-directory-id, flotilla-incarnation   the caller
- *   flotilla-peer-address                                                                  the caller's address (not in older releases)
+ *   flotilla-peer-address                                                                  the caller's address
  *   flotilla-target-broker-id                                                              the broker that it intends to reach
  *   flotilla-target-directory-id                                                           that broker's directory, if known
  *

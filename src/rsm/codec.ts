@@ -10,7 +10,6 @@
  */
 
 import { assert, must } from '../base/assert.ts';
-import { hex } from '../base/bytes.ts';
 
 /** A record as it is stored in an entry. */
 export interface RawRecord {
@@ -111,8 +110,7 @@ export class ByteWriter {
 
   uuid(hex: string): this {
     assert(hex.length === 32, 'a UUID is 32 hex digits', hex);
-    for (let i = 0; i < 32; i += 2) this.u8(Number.parseInt(hex.slice(i, i + 2), 16));
-    return this;
+    return this.bytes(Uint8Array.fromHex(hex));
   }
 
   /** Writes a map in key order, so that equal maps encode to equal bytes. */
@@ -198,7 +196,7 @@ export class ByteReader {
   }
 
   uuid(): string {
-    return hex(this.bytes(16));
+    return this.bytes(16).toHex();
   }
 
   strings(): Map<string, string> {

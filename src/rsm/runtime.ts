@@ -252,7 +252,9 @@ export class StateMachineRuntime<State, R, Delta> implements ReplicaOwner {
     const { machine, observer } = this.#options;
     this.#knownCommit = log.lastIndex;
     log.snapshotSource = (_offset, index) =>
-      index === this.#appliedIndex && this.#failure === undefined ? encodeCheckpoint(index, machine.encodeState(this.#state)) : undefined;
+      index === this.#appliedIndex && this.#failure === undefined && this.#mayCheckpoint
+        ? encodeCheckpoint(index, machine.encodeState(this.#state))
+        : undefined;
     const isGone = this.#appliedIndex + 1 < log.firstReplicableIndex;
     const isBehind = this.#options.store === undefined && (log.snapshot?.index ?? 0) > this.#appliedIndex;
     if (!(isGone || isBehind) || this.#closed) return;
@@ -395,9 +397,18 @@ export class StateMachineRuntime<State, R, Delta> implements ReplicaOwner {
     this.#scheduleCheckpoint();
   }
 
+  get #mayCheckpoint(): boolean {
+    return this.#options.mayCheckpoint?.(this.#state) ?? true;
+  }
+
   async #writeCheckpoint(): Promise<void> {
     const { name, machine, store, checksum } = this.#options;
     const index = this.#appliedIndex;
+    if (!this.#mayCheckpoint) {
+      // Count it as written, so that the next attempt waits for new entries.
+      this.#checkpointIndex = index;
+      return;
+    }
     const encoding = machine.encodeStateInSlices?.(this.#state);
     const value = encodeCheckpoint(index, encoding === undefined ? machine.encodeState(this.#state) : await this.#finish(encoding));
     await store?.write([

@@ -85,6 +85,8 @@ export interface RuntimeOptions<State, R, Delta> {
   readonly machine: StateMachine<State, R, Delta>;
   /** The key-value store for periodic checkpoints. If undefined, the only checkpoints are those stored with the log's segments. */
   readonly store: StateStore | undefined;
+  /** Whether checkpoints of this state may be written, to the store or with the log. Default: always. */
+  readonly mayCheckpoint?: (state: State) => boolean;
   readonly observer: RuntimeObserver<State, Delta>;
   readonly environment: Environment;
   readonly logger: Logger;

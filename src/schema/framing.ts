@@ -65,6 +65,6 @@ function split(bytes: Uint8Array): FramedBody | undefined {
   if (bytes[0] === 0 && bytes.length >= ID_BYTES)
     return { name: { id: new DataView(bytes.buffer, bytes.byteOffset).getInt32(1) }, body: bytes.subarray(ID_BYTES) };
   if (bytes[0] !== 1 || bytes.length < GUID_BYTES) return undefined;
-  const hex = Array.from(bytes.subarray(1, GUID_BYTES), (byte) => byte.toString(16).padStart(2, '0')).join('');
+  const hex = bytes.subarray(1, GUID_BYTES).toHex();
   return { name: { guid: hex.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-') }, body: bytes.subarray(GUID_BYTES) };
 }

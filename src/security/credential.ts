@@ -3,7 +3,7 @@
  *
  * Its text form (RFC 5803) is `SCRAM-SHA-512$iterations:salt$storedKey:serverKey`, with the last three in base64.
  */
-import { fromBase64, toBase64 } from '../base/base64.ts';
+import { fromBase64 } from '../base/base64.ts';
 import type { Cryptography, HashName } from '../base/cryptography.ts';
 
 /** The SCRAM mechanisms, which Kafka numbers 1 and 2. */
@@ -75,7 +75,7 @@ export function deriveCredential(
 }
 
 export function formatCredential({ mechanism, iterations, salt, storedKey, serverKey }: ScramCredential): string {
-  return `${mechanism}$${iterations}:${toBase64(salt)}$${toBase64(storedKey)}:${toBase64(serverKey)}`;
+  return `${mechanism}$${iterations}:${salt.toBase64()}$${storedKey.toBase64()}:${serverKey.toBase64()}`;
 }
 
 /** Whether a user's credentials include this one. Do not use it to check a password, because its time depends on the keys. */

@@ -1,5 +1,5 @@
 /** The client's side of SCRAM. scram.ts has the server's. */
-import { fromBase64, toBase64 } from '../base/base64.ts';
+import { fromBase64 } from '../base/base64.ts';
 import type { Cryptography } from '../base/cryptography.ts';
 import { deriveCredential, MAX_ITERATIONS, MIN_ITERATIONS, type ScramMechanism, scramHashes } from './credential.ts';
 import { serverFinal } from './scram.ts';
@@ -28,7 +28,7 @@ export interface ScramLogin {
 }
 
 export function startScram(cryptography: Cryptography, mechanism: ScramMechanism, { name, password, isToken }: ScramUser): ScramLogin {
-  const ownNonce = toBase64(cryptography.randomBytes(NONCE_BYTES));
+  const ownNonce = cryptography.randomBytes(NONCE_BYTES).toBase64();
   const bare = `n=${name.replaceAll('=', '=3D').replaceAll(',', '=2C')},r=${ownNonce}${isToken ? ',tokenauth=true' : ''}`;
   const hash = scramHashes[mechanism].name;
   const answer: ScramLogin['answer'] = async (serverFirst) => {
@@ -42,7 +42,7 @@ export function startScram(cryptography: Cryptography, mechanism: ScramMechanism
     const signed = `${bare},${serverFirst},${withoutProof}`;
     const signature = cryptography.hmac(hash, credential.storedKey, signed);
     const proof = Uint8Array.from(cryptography.hmac(hash, saltedPassword, 'Client Key'), (byte, at) => byte ^ (signature[at] ?? 0));
-    return { final: `${withoutProof},p=${toBase64(proof)}`, expected: serverFinal(cryptography, credential, { proof, signed }) };
+    return { final: `${withoutProof},p=${proof.toBase64()}`, expected: serverFinal(cryptography, credential, { proof, signed }) };
   };
   return { first: HEADER + bare, answer };
 }

@@ -1,7 +1,7 @@
 /**
  * The server's side of SCRAM (RFC 5802, RFC 7677), without channel binding. As in Kafka, names and passwords are UTF-8 without SASLprep.
  */
-import { fromBase64, toBase64 } from '../base/base64.ts';
+import { fromBase64 } from '../base/base64.ts';
 import type { Cryptography } from '../base/cryptography.ts';
 import { type ScramCredential, scramHashes } from './credential.ts';
 import { type Gs2Header, readGs2Header, readSaslName } from './sasl.ts';
@@ -53,7 +53,7 @@ export function serverFirst(
   { salt, iterations }: Pick<ScramCredential, 'salt' | 'iterations'>,
 ): ServerFirst {
   const nonce = first.nonce + ownNonce;
-  return { nonce, text: `r=${nonce},s=${toBase64(salt)},i=${iterations}` };
+  return { nonce, text: `r=${nonce},s=${salt.toBase64()},i=${iterations}` };
 }
 
 /**
@@ -85,5 +85,5 @@ export function provesPassword(
 
 /** Proves to the client that the server has its credential. */
 export function serverFinal(cryptography: Cryptography, { mechanism, serverKey }: ScramCredential, { signed }: ClientFinal): string {
-  return `v=${toBase64(cryptography.hmac(scramHashes[mechanism].name, serverKey, signed))}`;
+  return `v=${cryptography.hmac(scramHashes[mechanism].name, serverKey, signed).toBase64()}`;
 }

@@ -1,6 +1,7 @@
 /** The subject of a certificate as Java's `X500Principal.getName()` writes it (RFC 2253), so that Kafka's ACLs and mapping rules fit. */
-import { viewOf } from '../base/bytes.ts';
+
 import { childAt, childrenOf, type DerElement, oidOf, readDer } from '../base/der.ts';
+import { TextDecoder } from '../base/text-codecs.ts';
 
 const KEYWORDS: Readonly<Record<string, string>> = {
   '2.5.4.3': 'CN',
@@ -36,7 +37,7 @@ function attribute(pair: DerElement): string {
   const keyword = KEYWORDS[oid];
   const text = keyword === undefined ? undefined : decodeText(value);
   if (text !== undefined) return `${keyword}=${escaped(text)}`;
-  return `${keyword ?? oid}=#${Array.from(value.whole, (byte) => byte.toString(16).padStart(2, '0')).join('')}`;
+  return `${keyword ?? oid}=#${value.whole.toHex()}`;
 }
 
 /**
@@ -44,28 +45,18 @@ function attribute(pair: DerElement): string {
  * subjects the same name.
  */
 function decodeText({ tag, content }: DerElement): string | undefined {
-  if (tag === Tag.bmp) return fromUtf16(content);
-  if (tag === Tag.teletex) return fromUtf8(content) ?? Array.from(content, (byte) => String.fromCharCode(byte)).join('');
-  return tag === Tag.utf8 || tag === Tag.printable || tag === Tag.ia5 || tag === Tag.general ? fromUtf8(content) : undefined;
+  if (tag === Tag.bmp) return decode('utf-16be', content);
+  if (tag === Tag.teletex) return decode('utf-8', content) ?? Array.from(content, (byte) => String.fromCharCode(byte)).join('');
+  return tag === Tag.utf8 || tag === Tag.printable || tag === Tag.ia5 || tag === Tag.general ? decode('utf-8', content) : undefined;
 }
 
-/**
- * Decodes UTF-8, or returns undefined for invalid bytes. This folder cannot use TextDecoder, and `decodeURIComponent` is just as strict.
- */
-function fromUtf8(bytes: Uint8Array): string | undefined {
+/** Returns undefined for invalid bytes. */
+function decode(encoding: string, bytes: Uint8Array): string | undefined {
   try {
-    return decodeURIComponent(Array.from(bytes, (byte) => `%${byte.toString(16).padStart(2, '0')}`).join(''));
+    return new TextDecoder(encoding, { fatal: true, ignoreBOM: true }).decode(bytes);
   } catch {
     return undefined;
   }
-}
-
-/** Decodes big-endian UTF-16. Returns undefined if there is an odd byte or a lone surrogate. */
-function fromUtf16(bytes: Uint8Array): string | undefined {
-  if (bytes.length % 2 !== 0) return undefined;
-  const view = viewOf(bytes);
-  const text = Array.from({ length: bytes.length / 2 }, (_, at) => String.fromCharCode(view.getUint16(2 * at))).join('');
-  return /\p{Surrogate}/u.test(text) ? undefined : text;
 }
 
 function escaped(text: string): string {

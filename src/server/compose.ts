@@ -16,8 +16,7 @@ import { Probes } from '../http/probes.ts';
 import { HttpProtocol } from '../http/protocol.ts';
 import { KafkaProtocol } from '../kafka/protocol.ts';
 import { brokerCompressions } from '../platform/compression/reused/codecs.ts';
-import { crc32 } from '../platform/crc32.ts';
-import { nativeCrc32c } from '../platform/crc32c.ts';
+import { brokerCrc32c, crc32 } from '../platform/crc32.ts';
 import { NodeDisk } from '../platform/disk/disk.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
@@ -108,7 +107,7 @@ export async function composeBroker(
     certificates: tls && (() => tls.certificates()),
     listenerCertificates: tls && ((listener) => tls.listenerCertificates(listener)),
     crc32,
-    crc32c: nativeCrc32c,
+    crc32c: brokerCrc32c,
     compression: new CompressionTable(brokerCompressions),
     compute: new WorkerCompute(),
     schemaWorker: new SchemaThread(),

@@ -1,5 +1,5 @@
 /** Runs one broker in this process: starts it, serves until it is told to stop or is removed, and stops it. */
-import nodeModule from 'node:module';
+import { flushCompileCache } from 'node:module';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type Broker, RemovedDirectory } from '../broker/broker.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
@@ -8,8 +8,7 @@ import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
 import { NodeDisk } from '../platform/disk/disk.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
-import { nativeCrc, nativeCrcError } from '../platform/native/crc.ts';
-import { explainLoadFailure, logCodecFallbacksTo } from '../platform/native/loading.ts';
+import { crcLibrary, lz4Library, snappyLibrary } from '../platform/native/napi-library.ts';
 import { watchBuffers } from '../platform/process/buffer-watch.ts';
 import { releaseSpareMemory } from '../platform/process/idle-heap.ts';
 import { composeBroker } from './compose.ts';
@@ -66,9 +65,8 @@ export async function runBroker(run: BrokerRun): Promise<void> {
   process.on('uncaughtException', fatal);
   process.on('unhandledRejection', fatal);
   if (config.budgetScale <= COLLECTS_EARLY_SCALE) watchBuffers();
-  if (nativeCrc === undefined)
-    log.warn('checksums.slow', { reason: `Checksums run in JavaScript. ${explainLoadFailure('@node-rs/crc32', nativeCrcError)}` });
-  logCodecFallbacksTo(log);
+  // Refuse to start without these packages. Queues, compaction and lookups by time must be able to read every stored batch.
+  for (const load of [crcLibrary, lz4Library, snappyLibrary]) load();
   try {
     const guard = new HttpGuard(config);
     const probes = await Probes.open(config, guard, supervision?.others);
@@ -80,8 +78,8 @@ export async function runBroker(run: BrokerRun): Promise<void> {
       () => {
         log.info('broker.ready', { brokerId: broker.brokerId, addresses: [...broker.addresses.values()], pid: process.pid });
         parent?.ready();
-        // Node saves the compile cache only on a clean exit, but a killed broker should restart just as fast. Available since Node 22.10.
-        setTimeout(() => nodeModule.flushCompileCache?.(), SAVE_COMPILED_MS).unref();
+        // Node saves the compile cache only on a clean exit, but a killed broker should restart just as fast.
+        setTimeout(flushCompileCache, SAVE_COMPILED_MS).unref();
         setTimeout(releaseSpareMemory, RELEASE_MEMORY_MS).unref();
         return recordMember();
       },

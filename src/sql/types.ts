@@ -61,6 +61,8 @@ export interface ScalarType {
    * flag is set at run time, and never stored in a plan.
    */
   readonly hasJavaKeyOrder?: true;
+  /** True for a DOUBLE whose -0 is a group of its own, in a running plan that lacks `mergesZeros`. It is never stored either. */
+  readonly hasSignedZero?: true;
 }
 
 export interface DecimalType {

@@ -86,13 +86,6 @@ export interface StorageSettings {
    * The disk space, in bytes, for shared tail files, which hold the newest entries of many logs (tails/shared-tails.ts). Default: 1 GiB.
    */
   readonly sharedTailsBytes?: number;
-  /**
-   * True if the cluster's feature level allows logs without their own directory, and shared tail files. It is read on each use. Default:
-   * false.
-   */
-  readonly sharesFiles?: boolean;
-  /** Whether the feature level allows splitting segments (log/splitter.ts). It is read on each use. Default: false. */
-  readonly splitsSegments?: boolean;
   /** Space reserved for when the disk is full (disk/reserved.ts). Default: 0 (none). */
   readonly reserveBytes?: number;
   /** How long deleted data stays in quarantine, in milliseconds. It is read on each use. If not set, this process never purges it. */
@@ -201,7 +194,7 @@ export class BrokerStorage implements Storage {
    */
   roomBytes: number | undefined;
   readonly #reservedDisk: ReservedDisk;
-  readonly #splitting: { readonly isOn: boolean; isUrgent: boolean };
+  readonly #splitting = { isUrgent: false };
   onDamage: Storage['onDamage'];
   onLoss: Storage['onLoss'];
   #failed = false;
@@ -248,16 +241,10 @@ export class BrokerStorage implements Storage {
       maxMemory: heldTailsMemory,
       budgetScale: settings.budgetScale,
       get shared() {
-        return this.isOn && settings.sharesFiles === true && tails.hasRoom ? tails : undefined;
+        return this.isOn && tails.hasRoom ? tails : undefined;
       },
     };
     this.#writer = new SegmentWriter(options.environment, (error) => this.#fail(error), this.#holding);
-    this.#splitting = {
-      get isOn() {
-        return settings.splitsSegments === true;
-      },
-      isUrgent: false,
-    };
     this.#shared = {
       splitting: this.#splitting,
       disk: this.#segmentDisk,
@@ -301,7 +288,7 @@ export class BrokerStorage implements Storage {
 
   opensBare(group: GroupKey): boolean {
     if (this.#directories.has(group)) return this.#directories.isBare(group) && this.#tails.runsOf(group).length === 0;
-    return this.#options.settings?.sharesFiles === true && this.#holding.isOn && group !== METADATA_GROUP;
+    return this.#holding.isOn && group !== METADATA_GROUP;
   }
 
   /** Moves the pending entries of these groups to shared files where possible, and resolves with the groups for which it did. */

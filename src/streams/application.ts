@@ -4,7 +4,6 @@ import { formatValue } from '../base/format-value.ts';
 import type { Client } from '../client/index.ts';
 import { nodeCompressions } from '../platform/compression/codecs.ts';
 import { nodeCryptography } from '../platform/cryptography.ts';
-import { needNode22 } from '../platform/node-version.ts';
 import { nodeAsyncContexts } from '../platform/process/async-context.ts';
 import { sourcesOf, tableBehind } from './dsl/fluent.ts';
 import { checkFunction, checkName, Graph } from './dsl/graph.ts';
@@ -16,6 +15,7 @@ import { applicationSettings, instanceSettings, type StartOptions, type StreamsO
 import { MemoryDisk } from './state/disk.ts';
 import { StateDiskError } from './task/policy.ts';
 import { TestDriver, type TestDriverOptions } from './test-driver.ts';
+import { lookupErrorsOf } from './topology/lookups.ts';
 import { invalid } from './topology/quantities.ts';
 
 /** The tables to query, by the names that `stores` gives them. */
@@ -50,8 +50,7 @@ export class StreamsApplication<Tables> {
    * the global tables are loaded and the instance has joined the others. Its tasks may still be restoring. Your functions run in the
    * asynchronous context of this call, and each record starts with a clean copy of it.
    * @throws FlotillaError STREAMS_INVALID_TOPOLOGY (an option is wrong, a topic is missing, or state would be lost), STORAGE_ERROR,
-   *   NATIVE_LIBRARY (LevelDB does not load), UNSUPPORTED_VERSION (the cluster is below feature level 10, or Node is older than 22),
-   *   REQUEST_TIMED_OUT, ABORTED, and the errors for missing rights
+   *   NATIVE_LIBRARY (LevelDB does not load), REQUEST_TIMED_OUT, ABORTED, and the errors for missing rights
    */
   start(client: Client, options?: StartOptions): Promise<StreamsInstance<Tables>> {
     return this.startOn(nodeStreamsPlatform, client, options);
@@ -59,7 +58,6 @@ export class StreamsApplication<Tables> {
 
   /** @internal Like {@link start}, on a platform with other disks and another network, for simulations. */
   async startOn(platform: StreamsPlatform, client: Client, options?: StartOptions): Promise<StreamsInstance<Tables>> {
-    needNode22('flotilla/streams');
     if (typeof client?.shareTasks !== 'function')
       throw new FlotillaError('INVALID_REQUEST', `start needs the client that connect() resolves to, not ${formatValue(client)}.`);
     return StreamsInstance.start(this.#definition, client, platform, instanceSettings(options), options?.signal);
@@ -67,7 +65,6 @@ export class StreamsApplication<Tables> {
 
   /** Runs the topology in memory, for a unit test. */
   test(options?: TestDriverOptions): TestDriver<Tables> {
-    needNode22('flotilla/streams');
     return new TestDriver(this.#definition, options, nodeAsyncContexts);
   }
 }
@@ -106,5 +103,6 @@ export function defineStreams(name: string, build: (from: Sources) => unknown, o
     if (flow?.graph === graph && (!('node' in flow) || flow.stored !== undefined)) return [key, flow as Queryable];
     throw invalid(`'${key}' cannot be queried, because it is no table with a store. Use toTable(name), after toStream() if need be.`);
   });
-  return new StreamsApplication({ ...settings, topology: graph, tables: new Map(tables) });
+  const policies = { ...settings.policies, lateErrors: options?.onLate === undefined ? lookupErrorsOf(graph) : undefined };
+  return new StreamsApplication({ ...settings, policies, topology: graph, tables: new Map(tables) });
 }

@@ -306,11 +306,8 @@ export class MemoryRun {
   #prepare(record: WrittenRecord, watermark: number): void {
     const { topic, key } = record;
     const direct = this.#inletOf(record);
-    if (
-      direct?.input.isKeyed &&
-      key !== null &&
-      partitionForKey(placedKeyOf(direct.input, key), this.partitionsOf(topic)) !== direct.running.id.partition
-    ) {
+    const placed = direct?.input.isKeyed ? placedKeyOf(direct.input, key) : undefined;
+    if (placed !== undefined && partitionForKey(placed, this.partitionsOf(topic)) !== direct?.running.id.partition) {
       const { counts } = this;
       this.plan = this.#planWith({ stored: buildManifest(this.plan), misplaced: new Set([topic]) });
       this.restart();

@@ -58,9 +58,7 @@ export class TestDriver<Tables> {
     const given = (topic: string) => countOf(typeof partitions === 'object' ? (partitions[topic] ?? 1) : partitions, 'partitions', 1);
     this.#definition = definition;
     const written = (record: WrittenRecord) => {
-      const unread = this.#unread.get(record.topic) ?? [];
-      unread.push(record);
-      this.#unread.set(record.topic, unread);
+      this.#unread.getOrInsert(record.topic, []).push(record);
     };
     this.#run = new MemoryRun(definition, {
       partitionsOf: given,

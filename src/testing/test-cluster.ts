@@ -8,11 +8,9 @@ import { Client } from '../client/client.ts';
 import type { ClientOptions } from '../client/connect-options.ts';
 import type { Isolation } from '../client/consumer/offsets.ts';
 import { abortable, sleep } from '../client/wait.ts';
-import { nodeCompressions } from '../platform/compression/codecs.ts';
-import { nativeCompressions } from '../platform/compression/native.ts';
-import { nativeCrc32c } from '../platform/crc32c.ts';
+import { allCompressions } from '../platform/compression/all.ts';
+import { crc32c } from '../platform/crc32c.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
-import { needNode22 } from '../platform/node-version.ts';
 import { nodeAsyncContexts } from '../platform/process/async-context.ts';
 import { CompressionTable } from '../record/compression.ts';
 import { loadFormat } from '../schema/formats.ts';
@@ -103,7 +101,6 @@ export class TestCluster implements AsyncDisposable {
    * @throws FlotillaError INVALID_REQUEST (options), INVALID_CONFIG (settings), and the errors of `admin.createTopic`
    */
   static async start(options: TestClusterOptions = {}): Promise<TestCluster> {
-    needNode22('flotilla/testing');
     const { brokers = 1, time = 'real', seed = 1, settings, topics = [], log } = options;
     if (!(Number.isInteger(brokers) && brokers >= 1 && brokers <= MAX_BROKERS)) {
       throw new FlotillaError('INVALID_REQUEST', `A test cluster must have 1 to ${MAX_BROKERS} brokers, not ${brokers}.`);
@@ -293,7 +290,7 @@ export class TestCluster implements AsyncDisposable {
   }
 
   async #connect(options: Omit<ClientOptions, 'bootstrap'> = {}): Promise<Client> {
-    const platform = { compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]), crc32c: nativeCrc32c };
+    const platform = { compression: new CompressionTable(allCompressions), crc32c };
     const client = await Client.open(
       { ...this.world.client(`client-${++this.#named}`), ...platform, contexts: nodeAsyncContexts },
       { ...options, bootstrap: this.bootstrap },

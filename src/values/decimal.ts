@@ -1,5 +1,4 @@
 /** Exact decimal numbers. Nothing here rounds. */
-import { hex } from '../base/bytes.ts';
 
 /** The most digits, and the largest scale. PostgreSQL has the same limit. Converting longer numbers takes more than linear time. */
 export const MAX_DIGITS = 1_000;
@@ -33,7 +32,7 @@ export class Decimal {
 
   /** Reads the unscaled value in two's complement, big-endian. Returns undefined beyond {@link MAX_DIGITS}. */
   static fromBytes(bytes: Uint8Array, scale: number): Decimal | undefined {
-    return bytes.length > MAX_BYTES ? undefined : Decimal.of(BigInt.asIntN(8 * bytes.length, BigInt(`0x0${hex(bytes)}`)), scale);
+    return bytes.length > MAX_BYTES ? undefined : Decimal.of(BigInt.asIntN(8 * bytes.length, BigInt(`0x0${bytes.toHex()}`)), scale);
   }
 
   /** The number of digits in the unscaled value. */

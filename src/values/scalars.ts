@@ -1,5 +1,4 @@
 /** The rules for scalar values that all formats share. */
-import { hex } from '../base/bytes.ts';
 import { type Decimal, MAX_DIGITS } from './decimal.ts';
 import type { DecimalType, IntegerType } from './types.ts';
 
@@ -36,11 +35,11 @@ export function isUuid(value: unknown): value is string {
 }
 
 export function uuidOf(bytes: Uint8Array): string {
-  return hex(bytes).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
+  return bytes.toHex().replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
 export function uuidBytes(uuid: string): Uint8Array {
-  return Uint8Array.from(uuid.match(/[\da-f]{2}/gi) ?? [], (digits) => Number.parseInt(digits, 16));
+  return Uint8Array.fromHex(uuid.replaceAll('-', ''));
 }
 
 /** Converts bytes to a string with one character per byte, as in Avro's JSON encoding. */

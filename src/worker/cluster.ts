@@ -6,7 +6,6 @@ import type { Logger } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { pause } from '../base/pause.ts';
 import { type Client, type ClientOptions, connect, type TlsOptions } from '../client/index.ts';
-import { nativeCompressions } from '../platform/compression/native.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 
 /** The addresses, TLS settings and login with which a worker connects to its cluster. */
@@ -21,11 +20,11 @@ const WARN_EVERY_MS = 30_000;
 /** Errors that mean the cluster is still starting. It may not have enough brokers for a new topic yet. */
 const NOT_UP_YET = /^(?:BROKER_NOT_AVAILABLE|INVALID_REPLICATION_FACTOR)$/;
 
-/** Connects with all codecs, and waits for as long as the cluster is down. @throws FlotillaError if TLS or the login fails; ABORTED */
+/** Connects, and waits for as long as the cluster is down. @throws FlotillaError if TLS or the login fails; ABORTED */
 export function connectWhenUp(access: ClusterAccess, log: Logger, signal: AbortSignal): Promise<Client> {
   return whenUp(log, signal, (failures) => {
     const connectTimeoutMs = failures === 0 ? CONNECT_MS : undefined;
-    return connect({ ...access, codecs: nativeCompressions, logger: log, connectTimeoutMs, signal });
+    return connect({ ...access, logger: log, connectTimeoutMs, signal });
   });
 }
 

@@ -6,7 +6,6 @@ import { ConnectRuntime } from '../connect/cluster/runtime.ts';
 import { aborted } from '../connect/task/waits.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
-import { logCodecFallbacksTo } from '../platform/native/loading.ts';
 import { type ClusterAccess, connectWhenUp, whenUp } from './cluster.ts';
 import type { WorkerConfig } from './config/config.ts';
 import { openMemoryMib } from './config/keys.ts';
@@ -34,7 +33,6 @@ const MIB = 2 ** 20;
 /** Resolves after a clean stop. @throws FlotillaError LISTENER, INVALID_CONFIG, a refused login, or why the worker left its group */
 export async function runWorker(run: WorkerRun): Promise<void> {
   const { config, access, log, signal } = run;
-  logCodecFallbacksTo(log);
   const threads = threadOptions(run);
   const logLevel = sharedLevel(log, threads.settings.logLevel);
   const inspector = new ThreadInspector(threads);

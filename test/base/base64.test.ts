@@ -1,19 +1,13 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { fromBase64, fromLenientBase64, toBase64 } from '../../src/base/base64.ts';
+import { fromBase64, fromLenientBase64 } from '../../src/base/base64.ts';
 
-it("encodes like Node's Buffer, and decodes the result", async () => {
+it('decodes what was encoded', async () => {
   await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
-      expect(toBase64(bytes)).toBe(Buffer.from(bytes).toString('base64'));
-      expect(fromBase64(toBase64(bytes))).toEqual(bytes);
+      expect(fromBase64(bytes.toBase64())).toEqual(bytes);
     }),
   );
-});
-
-it.each([3_071, 3_072, 3_073, 10_000])("encodes %i bytes like Node's Buffer", (length) => {
-  const bytes = Buffer.from(Array.from({ length }, (_, at) => at % 251));
-  expect(toBase64(bytes)).toBe(bytes.toString('base64'));
 });
 
 it.each(['A', 'AA=A', 'A===', 'AA-_', 'AAA\n', 'AA', 'AAA', '====', 'AA==AAAA', 'AAA\u0141'])('refuses %j', (text) =>

@@ -2,9 +2,9 @@ import { loadConfig } from '../../src/broker/config/config.ts';
 import type { TopicConfig } from '../../src/broker/config/topic-config.ts';
 import { Partition } from '../../src/broker/partition/partition.ts';
 import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { type FakeReplica, topicId } from './fake-replica.ts';
 import type { ManualEnvironment } from './manual-environment.ts';
 

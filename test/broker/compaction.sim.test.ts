@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import type { RaftReplica } from '../../src/raft/replica/replica.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { SimWorld, type Topic, textOf } from './sim-world.ts';
 
 const DELETE_RETENTION_MS = 2_000;

@@ -4,7 +4,7 @@ import { silentLogger } from '../../src/base/environment.ts';
 import { METADATA_GROUP } from '../../src/base/ids.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import { StoppedController, type Survivor } from '../../src/broker/membership/quorum-recovery.ts';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import type { Configuration } from '../../src/raft/core/types.ts';
 import type { Replica } from '../../src/raft/types.ts';
 import { SimWorld } from './sim-world.ts';
@@ -43,7 +43,7 @@ export class ControllersWorld extends SimWorld {
   async recover(id: number): Promise<Survivor> {
     const { disk, completions: environment } = this.cluster.machine(id);
     const config = loadConfig({ set: [`node.id=${id}`, 'log.dirs=/data', 'flotilla.wal.file.bytes=1MiB'] });
-    const options = { config, disk, environment, log: silentLogger, crc32, crc32c: nativeCrc32c };
+    const options = { config, disk, environment, log: silentLogger, crc32, crc32c };
     const stopped = await this.settle(StoppedController.open(options));
     try {
       await this.settle(stopped.recover(0));

@@ -40,6 +40,8 @@ afterEach(() => {
   for (const { id } of cluster.machines) cluster.kill(id);
 });
 
+const clusterId = () => cluster.machine(1).broker!.metadata!.clusterId;
+
 it('a client listener serves clients, and gives them the client addresses', async () => {
   await settle(client.admin.createTopic({ name: 'orders', partitions: 3, replicas: 3 }));
   await settle(client.producer().send('orders', { value: '1' }));
@@ -65,7 +67,11 @@ it('a client listener refuses controller calls, and returns the controller’s i
   const options = { timeoutMs: 1_000 };
   const answers = await settle(
     Promise.all([
-      outside.unary(Controller.method.registerBroker, create(RegisterBrokerRequestSchema, { brokerId: 9 }), options),
+      outside.unary(
+        Controller.method.registerBroker,
+        create(RegisterBrokerRequestSchema, { brokerId: 9, clusterId: clusterId() }),
+        options,
+      ),
       outside.unary(Controller.method.brokerHeartbeat, create(BrokerHeartbeatRequestSchema, { brokerId: 1 }), options),
       outside.unary(Controller.method.reportReplicas, create(ReportReplicasRequestSchema, { brokerId: 1 }), options),
     ]),
@@ -82,7 +88,7 @@ it('a client listener refuses controller calls, and returns the controller’s i
     const receiver = { message: () => void told++, closed: resolve, drained() {} };
     outside
       .stream(Controller.method.followMetadata, receiver, {})
-      .send(create(FollowMetadataRequestSchema, { fromIndex: 1n, brokerId: 9 }));
+      .send(create(FollowMetadataRequestSchema, { fromIndex: 1n, brokerId: 9, clusterId: clusterId() }));
   });
   expect([await settle(followed), told]).toEqual([undefined, 1]);
 });

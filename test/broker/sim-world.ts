@@ -20,7 +20,7 @@ import {
   type ProduceResult,
 } from '../../src/gen/flotilla/v1/data_pb.ts';
 import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { maxTimestampOf } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import type { Connect, RpcChannel, RpcStream } from '../../src/rpc/types.ts';
@@ -71,7 +71,7 @@ export class SimWorld implements AsyncDisposable {
     await cluster.time.settle(Promise.all(cluster.machines.map(({ broker }) => broker?.ready(signal))), 30_000);
     const { environment, connect } = cluster.client(`${options.hostPrefix ?? ''}client`);
     const compression = new CompressionTable(nodeCompressions);
-    const platform = { environment, connect, compression, crc32c: nativeCrc32c };
+    const platform = { environment, connect, compression, crc32c };
     const client = await cluster.time.settle(Client.open(platform, { bootstrap: cluster.bootstrap }), 30_000);
     return { cluster, client, connect, clientHost: environment.name };
   }

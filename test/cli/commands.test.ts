@@ -170,8 +170,8 @@ describe('cluster describe', () => {
     const down = new FlotillaError('NETWORK_EXCEPTION', "127.0.0.1:7103 can't be reached");
     const broker = (brokerId: number) => ({ brokerId, address: `127.0.0.1:710${brokerId}`, rack: undefined, alive: true });
     cluster.reports = [
-      { ...broker(2), told },
-      { ...broker(3), told: down },
+      { ...broker(2), report: told },
+      { ...broker(3), report: down },
     ];
     const { code, err } = await flotilla(['cluster', 'describe'], { cluster });
     expect({ code, err }).toEqual({ code: 0, err: `\n${told.message}\n` });

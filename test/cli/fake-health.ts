@@ -1,5 +1,5 @@
 /** The health reports of the fake cluster when it is healthy. */
-import type { BrokerAnswer, ClusterHealth } from '../../src/client/index.ts';
+import type { BrokerReportResult, ClusterHealth } from '../../src/client/index.ts';
 
 export function healthy(): ClusterHealth {
   const disk = { freeBytes: 5e9, totalBytes: 10e9, watermarkBytes: 1e8, room: 'ample' } as const;
@@ -22,12 +22,12 @@ export function healthy(): ClusterHealth {
       controller: brokerId === 1,
     })),
     topics: 1,
-    partitions: { total: 12, healthy: 12, whole: 12, 'under-replicated': 0, refusing: 0, unknown: 0, untold: 0, leaderless: 0, offline: 0 },
+    partitions: { total: 12, healthy: 12, 'under-replicated': 0, refusing: 0, unknown: 0, leaderless: 0, offline: 0 },
   };
 }
 
-export function responseOf(brokerId: number): BrokerAnswer {
-  const told = {
+export function responseOf(brokerId: number): BrokerReportResult {
+  const report = {
     release: '1.0.0',
     incarnation: 1,
     features: { min: 1, max: 3 },
@@ -43,5 +43,5 @@ export function responseOf(brokerId: number): BrokerAnswer {
     troubles: [],
     troubleCount: 0,
   };
-  return { brokerId, address: `127.0.0.1:${7100 + brokerId}`, rack: undefined, alive: true, told };
+  return { brokerId, address: `127.0.0.1:${7100 + brokerId}`, rack: undefined, alive: true, report };
 }

@@ -7,7 +7,7 @@ import { computeLag } from '../../src/client/admin/group-lag.ts';
 import type {
   Admin,
   BalancerReport,
-  BrokerAnswer,
+  BrokerReportResult,
   BrokerScrub,
   BrokerStateName,
   Client,
@@ -111,8 +111,8 @@ export class FakeCluster {
   /** The results of successive health checks. The last one repeats. */
   health: (ClusterHealth | FlotillaError)[] = [this.whole];
   looked: (looks: number) => void = () => {};
-  reports: BrokerAnswer[] = [1, 2, 3].map(responseOf);
-  reportsNow: () => BrokerAnswer[] = () => this.reports;
+  reports: BrokerReportResult[] = [1, 2, 3].map(responseOf);
+  reportsNow: () => BrokerReportResult[] = () => this.reports;
   readonly raised: { level: number; validateOnly: boolean }[] = [];
   readonly transfers: { topic: string; partition: number; to: number }[] = [];
   #looks = 0;
@@ -598,7 +598,7 @@ export class FakeCluster {
         return health;
       },
       describeFeatures: async () => featuresOf(await this.#admin().brokerReports()),
-      brokerReports: async () => this.reportsNow().map((each) => ({ ...each, report: each.told })),
+      brokerReports: async () => this.reportsNow(),
       raiseFeatureLevel: async (level, { validateOnly = false } = {}) => {
         this.raised.push({ level, validateOnly });
       },

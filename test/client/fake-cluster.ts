@@ -27,9 +27,9 @@ import {
   ProduceResponseSchema,
   ProduceResultSchema,
 } from '../../src/gen/flotilla/v1/data_pb.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { decodeBatch, stampBatch, validateBatch } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { type RpcService, type RpcStream, streamHandler, unaryHandler } from '../../src/rpc/types.ts';
 import { SimNetwork } from '../../src/testing/world/network.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
@@ -538,7 +538,7 @@ export class FakeCluster {
   /** Starts to connect a client. The test must advance the time. */
   connecting(options: Partial<ClientOptions> = {}, parts: Partial<ClientPlatform> = {}): Promise<Client> {
     const connect = this.network.connectFrom('client', this.clientEnvironment);
-    const platform = { environment: this.clientEnvironment, connect, ...parts };
+    const platform = { environment: this.clientEnvironment, connect, crc32c, ...parts };
     return Client.open(platform, { bootstrap: this.brokers.map(({ address }) => address), ...options });
   }
 

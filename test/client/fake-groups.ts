@@ -1,6 +1,5 @@
 /** An in-memory implementation of the consumer group protocol for client tests. All coordinators share one state. */
 import { create } from '@bufbuild/protobuf';
-import { hex } from '../../src/base/bytes.ts';
 import type { ErrorCode } from '../../src/base/errors.ts';
 import {
   type CommitOffsetsRequest,
@@ -58,7 +57,7 @@ export class FakeGroups {
   }
 
   nameOf(topicId: Uint8Array): string {
-    for (const name of this.cluster.topics.keys()) if (hex(this.cluster.topicId(name)) === hex(topicId)) return name;
+    for (const name of this.cluster.topics.keys()) if (this.cluster.topicId(name).toHex() === topicId.toHex()) return name;
     return '';
   }
 

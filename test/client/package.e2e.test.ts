@@ -1,12 +1,13 @@
-/** Tests `@flotilla/client` as users install it: packed, unpacked beside its dependencies, and run on the oldest available Node. */
+/** Tests `@flotilla/client` as users install it: packed, and unpacked beside its dependencies. */
 
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { root, tool } from '../../scripts/repository.ts';
 import { connect } from '../../src/client/index.ts';
 import { DevCluster } from '../dev-cluster.ts';
+import { asNode } from '../package/old-node.ts';
 import { TemporaryDirectory } from '../processes.ts';
 import { checkFailedRun, checkLifecycle, compileNestApplication } from './nestjs/packed-application.ts';
 
@@ -27,8 +28,8 @@ beforeAll(async () => {
   mkdirSync(installed, { recursive: true });
   const archive = join(root, 'dist', `flotilla-client-${manifestOf(root).version}.tgz`);
   execFileSync('tar', ['-xzf', archive, '--strip-components=1', '-C', installed]);
-  // Link what npm would fetch: the dependencies, and the two that an application adds for lz4 and snappy.
-  for (const name of ['@bufbuild/protobuf', '@grpc/grpc-js', 'lz4-napi', 'snappy']) {
+  // Link the dependencies that npm would fetch.
+  for (const name of ['@bufbuild/protobuf', '@grpc/grpc-js', '@node-rs/crc32', 'lz4-napi', 'snappy']) {
     mkdirSync(join(app.join('node_modules', name), '..'), { recursive: true });
     symlinkSync(join(root, 'node_modules', name), app.join('node_modules', name));
   }
@@ -40,26 +41,12 @@ afterAll(async () => {
   app[Symbol.dispose]();
 }, 60_000);
 
-/** Returns the Node binaries on PATH and the current one, by major version. */
-function nodes(): Map<number, string> {
-  const found = new Map([[Number(process.versions.node.split('.')[0]), process.execPath]]);
-  for (const directory of (process.env['PATH'] ?? '').split(delimiter)) {
-    const path = join(directory, process.platform === 'win32' ? 'node.exe' : 'node');
-    if (!existsSync(path)) continue;
-    const major = Number(/^v(\d+)/.exec(spawnSync(path, ['--version'], { encoding: 'utf8' }).stdout)?.[1] ?? 0);
-    if (major >= 20 && !found.has(major)) found.set(major, path);
-  }
-  return found;
-}
-
 const program = `
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { connect, defineTopic, FlotillaError, string } from '@flotilla/client';
-import { lz4Compression } from '@flotilla/client/lz4';
 import { avro, jsonSchema } from '@flotilla/client/schemas';
-import { snappyCompression } from '@flotilla/client/snappy';
 
-const client = await connect({ bootstrap: process.argv[2], codecs: [lz4Compression, snappyCompression] });
+const client = await connect({ bootstrap: process.argv[2] });
 const topic = process.argv[3];
 await client.admin.createTopic({ name: topic, partitions: 2 });
 const sent = [];
@@ -80,14 +67,14 @@ for await (const { key, value } of consumer) {
 for (const [codec, values] of Object.entries(read)) {
   if (values.some((value, at) => value !== codec + ' ' + at)) throw new Error(codec + ' is out of order');
 }
-// Node 20 warns of more than ten listeners on one signal, and the warning would appear on stderr.
+// A warning of too many listeners would appear on stderr.
 await client.admin.createTopic({ name: topic + '-wide', partitions: 30 });
 await fillAndRead(topic + '-wide');
 await Promise.all(Array.from({ length: 20 }, () => client.admin.listTopics()));
 const typed = defineTopic(topic, { key: string(), value: string() });
 const subscription = client.subscribe(typed, { group: topic });
 let handled = 0;
-// Node 24 has changed how contexts are kept, so each release must show that nothing carries over between records.
+// No asynchronous context may carry over between records.
 const tenant = new AsyncLocalStorage();
 await tenant.run('worker', () => subscription.run(async ({ key, value }) => {
   if (!value.startsWith(key) || tenant.getStore() !== 'worker') throw new Error(key + ' has ' + value + ' as ' + tenant.getStore());
@@ -100,26 +87,27 @@ async function fillAndRead(wide) {
   let left = results.length;
   for await (const _ of client.consumer({ topics: [wide], from: 'beginning' })) if (--left === 0) return;
 }
-// Neither avsc nor re2js is installed here.
+// re2js is not installed here.
 await client.producer().send(defineTopic(topic, { value: jsonSchema({ type: 'object' }) }), { value: {} });
 await client.producer().send(defineTopic(topic, { value: avro('"int"', { subject: 'number' }) }), { value: 1 });
-const missing = await Promise.resolve().then(() => avro('"int"', { avsc: {} })).catch((thrown) => thrown);
-if (!missing.message.includes('npm install avsc')) throw missing;
+const missing = await Promise.resolve().then(() => jsonSchema({ pattern: 'a' })).catch((thrown) => thrown);
+if (!missing.message.includes('npm install re2js')) throw missing;
 const error = await client.admin.deleteTopic('no-such-topic').catch((thrown) => thrown);
 if (!(error instanceof FlotillaError) || error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error;
 await client.close();
-console.log(process.versions.node + ': ' + Object.values(read).flat().length);
+console.log(Object.values(read).flat().length);
 `;
 
-test.each([...nodes()])('produces and consumes on Node %i', (major, node) => {
+test('produces and consumes', () => {
   writeFileSync(app.join('app.js'), program);
-  const { status, stdout, stderr } = spawnSync(node, ['app.js', cluster.bootstrap, `on-node-${major}`], {
-    cwd: app.path,
-    encoding: 'utf8',
-  });
-  expect(stderr).toBe('');
-  expect(status).toBe(0);
-  expect(stdout).toMatch(new RegExp(`^${major}\\..*: 200\n$`));
+  const outcome = spawnSync(process.execPath, ['app.js', cluster.bootstrap, 'packed'], { cwd: app.path, encoding: 'utf8' });
+  expect(outcome).toMatchObject({ status: 0, stdout: '200\n', stderr: '' });
+});
+
+test.each(["import('@flotilla/client')", "require('@flotilla/client/schemas')"])('%s says that Node is too old', (code) => {
+  const { status, stderr } = spawnSync(process.execPath, [asNode('24.0.0'), '--eval', code], { cwd: app.path, encoding: 'utf8' });
+  expect(status).toBe(1);
+  expect(stderr).toMatch(/^Error: Flotilla needs Node 26.* and this is Node 24/m);
 });
 
 test('a client has more streams open than one connection allows', async () => {
@@ -158,24 +146,17 @@ if (task === 'write') {
 await client.close();
 `;
 
-test('the oldest and newest Node read what the other writes with compression auto', () => {
+test('reads what it writes with compression auto', () => {
   writeFileSync(app.join('auto.js'), autoProgram);
-  const all = new Map(nodes());
-  const oldest = all.get(Math.min(...all.keys()))!;
-  const run = (node: string, ...args: string[]) => execFileSync(node, ['auto.js', cluster.bootstrap, ...args], { cwd: app.path });
-  run(process.execPath, 'auto-new', 'write');
-  run(oldest, 'auto-new', 'read');
-  run(oldest, 'auto-old', 'write');
-  run(process.execPath, 'auto-old', 'read');
+  for (const task of ['write', 'read']) execFileSync(process.execPath, ['auto.js', cluster.bootstrap, 'auto', task], { cwd: app.path });
 });
 
 test("has types that compile in a strict TypeScript program without Node's types", () => {
   const typed = `
 import { type Client, connect, type ConsumerRecord } from '@flotilla/client';
-import { lz4Compression } from '@flotilla/client/lz4';
 import { avro } from '@flotilla/client/schemas';
 const total: number = avro<number>('"int"').decode(null);
-const client: Client = await connect({ bootstrap: '127.0.0.1:1', codecs: [lz4Compression] });
+const client: Client = await connect({ bootstrap: '127.0.0.1:1' });
 const { offset }: { offset: number } = await client.producer({ acks: 'leader' }).send('t', { value: 'x' });
 for await (const record of client.consumer({ topics: ['t'] })) { const it: ConsumerRecord = record; console.log(it.offset + offset); }
 // @ts-expect-error: acks are none, leader or quorum
@@ -199,8 +180,8 @@ client.producer({ acks: 'some' });
 
 test.each(['commonjs', 'module'] as const)('runs a NestJS application whose package has the type %s', async (type) => {
   using project = compileNestApplication(installed, type);
-  for (const [major, node] of nodes()) await checkLifecycle({ project, node, cluster, prefix: `nest-${type}-${major}` });
-  await checkFailedRun({ project, node: process.execPath, cluster, prefix: `nest-${type}-failure` });
+  await checkLifecycle({ project, cluster, prefix: `nest-${type}` });
+  await checkFailedRun({ project, cluster, prefix: `nest-${type}-failure` });
 });
 
 test('installs beside any NestJS, or without it', () => {

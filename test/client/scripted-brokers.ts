@@ -1,6 +1,7 @@
 /**
  * Brokers with scripted responses. They test the SDK's requests and its handling of responses when the cluster's behavior does not matter.
  */
+
 import { create, type DescMethod, fromBinary, type JsonValue, type MessageShape, toBinary, toJson } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { withTimeout } from '../../src/base/timeout.ts';
@@ -8,6 +9,7 @@ import { Client } from '../../src/client/client.ts';
 import type { ClientOptions } from '../../src/client/connect-options.ts';
 import { abortable } from '../../src/client/wait.ts';
 import { Admin, type MetadataResponse } from '../../src/gen/flotilla/v1/admin_pb.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import type { CallOptions, RpcChannel, RpcStream, StreamReceiver } from '../../src/rpc/types.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { VirtualEnvironment, VirtualTime } from '../../src/testing/world/virtual-environment.ts';
@@ -87,7 +89,7 @@ export class ScriptedBrokers {
 
   client(options: Partial<ClientOptions> = {}): Promise<Client> {
     const { environment, connect } = this;
-    return this.settle(Client.open({ environment, connect }, { bootstrap: addressOf(1), ...options }));
+    return this.settle(Client.open({ crc32c, environment, connect }, { bootstrap: addressOf(1), ...options }));
   }
 
   settle<T>(promise: Promise<T>): Promise<T> {

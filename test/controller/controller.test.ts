@@ -153,9 +153,7 @@ describe('QuorumController', () => {
     // Another broker now has the address of the former process.
     node.answers.set('copy:1', { ...process(3), brokerId: 1 as BrokerId });
     await node.register(2, { incarnation: 4 });
-    // An older release reports no incarnation. If it answers at the address of the registering process, it counts as that process.
-    node.answers.set('h2:1', process(0));
-    await node.register(2, { incarnation: 5 });
+    node.answers.set('h2:1', process(4));
     await expect(node.register(2, { incarnation: 6, address: 'copy:1' })).rejects.toMatchObject({ code: 'DUPLICATE_BROKER_REGISTRATION' });
   });
 

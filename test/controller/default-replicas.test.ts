@@ -22,13 +22,9 @@ const threeVoters: MetadataRecord = {
 };
 
 /** Returns how many replicas each partition of a new topic has, and how many it is owed. */
-function created(
-  brokers: number,
-  changes: readonly MetadataRecord[],
-  { level = 17, configured = undefined as number | undefined, replicas = 0 } = {},
-) {
+function created(brokers: number, changes: readonly MetadataRecord[], { configured = undefined as number | undefined, replicas = 0 } = {}) {
   const { image } = applyRecords(emptyImage, 1, [
-    { type: 'featureLevel', level },
+    { type: 'featureLevel', level: 17 },
     { type: 'clusterFormed', clusterId: uuid<ClusterId>(9), nextReplicaId: 1 },
     ...Array.from({ length: brokers }, (_, at) => brokerRecord(at + 1)),
     ...changes,
@@ -63,14 +59,6 @@ describe('a topic without a number of replicas', () => {
   ])('is refused if %s, unless it gives the number', (_, brokers, changes) => {
     expect(() => created(brokers, changes)).toThrow(/by default, but only 1 of the machines .* give the number of replicas/);
     expect(created(brokers, changes, { replicas: 1 })).toEqual([1, 0]);
-  });
-
-  it('gets three replicas in an upgraded cluster, and is owed none before the level that can record that', () => {
-    const upgrade = { type: 'featureLevel', level: 17 } as const;
-    expect(created(3, [], { level: 16 })).toEqual([3, 0]);
-    expect(created(3, [upgrade], { level: 16 })).toEqual([3, 0]);
-    expect(created(3, [drained(3)], { level: 16 })).toEqual([2, 0]);
-    expect(created(3, [upgrade, drained(3)], { level: 16 })).toEqual([2, 1]);
   });
 
   it('gets exactly the configured number, or is refused', () => {

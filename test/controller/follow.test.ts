@@ -10,13 +10,16 @@ import {
   Controller as Service,
 } from '../../src/gen/flotilla/v1/controller_pb.ts';
 import { encodeImage } from '../../src/metadata/checkpoint.ts';
+import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
 import type { QuorumRecovery } from '../../src/metadata/image.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
 import { EntryKind } from '../../src/raft/core/entry.ts';
 import { encodeRecords } from '../../src/rsm/codec.ts';
-import { formed, topicRecord } from '../metadata/arbitrary.ts';
+import { formed as formedLongAgo, topicRecord } from '../metadata/arbitrary.ts';
 import { settled } from '../rsm/fakes.ts';
 import { clusterId, Voter, World } from './voters.ts';
+
+const formed = formedLongAgo.with(0, { type: 'featureLevel', level: FEATURE_LEVEL });
 
 describe('MetadataFollower', () => {
   function follow(world: World, { metadata = new MetadataStore(), brokerId = 6, cluster = clusterId } = {}) {
@@ -280,6 +283,15 @@ test('a follower starts from a checkpoint if the start of the log was deleted', 
     [4, 0],
     [0, 1],
   ]);
+});
+
+test('a follower starts from a checkpoint if the log begins below the floor', async () => {
+  const world = new World('a');
+  world.voter('a').commit(...formedLongAgo);
+  const messages: FollowMetadataResponse[] = [];
+  follow(world, (message) => void messages.push(message));
+  await settled();
+  expect(messages).toMatchObject([{ checkpointIndex: 1n, entries: [] }]);
 });
 
 test('each entry is sent only once, even if the disk is slow', async () => {

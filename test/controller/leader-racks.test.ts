@@ -6,7 +6,6 @@ import { runToEnd } from '../../src/base/effort.ts';
 import { silentLogger } from '../../src/base/environment.ts';
 import type { BrokerId } from '../../src/base/ids.ts';
 import { betterLeader, electedLeader, LEADER_RACKS, rackRank } from '../../src/base/leader-racks.ts';
-import { checkValuesLevel } from '../../src/broker/config/parity-values.ts';
 import { LeaderBalancer } from '../../src/controller/leader-return.ts';
 import { LeaderSpread } from '../../src/controller/leader-spread.ts';
 import { addReplicas, placeReplicas } from '../../src/controller/planner/new-replicas.ts';
@@ -103,11 +102,6 @@ describe('with leader racks', () => {
         expect(rankOf(electedLeader(ranked)!)).toBeLessThanOrEqual(rankOf(leader));
       }),
     );
-  });
-
-  it('the setting waits for feature level 16, because an earlier controller would ignore it', () => {
-    expect(() => checkValuesLevel(15, [[LEADER_RACKS, 'a']])).toThrow(/needs feature level 16/);
-    expect(() => checkValuesLevel(16, [[LEADER_RACKS, 'a']])).not.toThrow();
   });
 });
 

@@ -25,10 +25,10 @@ const ids = (...all: number[]) => all as BrokerId[];
 class Cluster {
   image: MetadataImage;
 
-  constructor(sizes: readonly number[], racks: readonly (string | undefined)[] = [], level = 8) {
+  constructor(sizes: readonly number[], racks: readonly (string | undefined)[] = []) {
     this.image = emptyImage;
     this.apply([
-      { type: 'featureLevel', level },
+      { type: 'featureLevel', level: 17 },
       { type: 'clusterFormed', clusterId: uuid<ClusterId>(1), nextReplicaId: 4 },
     ]);
     for (const [at, size] of sizes.entries())
@@ -305,5 +305,4 @@ test('a registration sets, changes and removes the machine, and the machine is k
   const plain = new Cluster([1]);
   plain.register(1, undefined);
   expect(plain.machinesOf(ids(1))).toEqual([undefined]);
-  expect(refusalOf(() => new Cluster([1], [], 7))).toMatch(/^UNSUPPORTED_VERSION: This needs feature level 8/);
 });

@@ -75,6 +75,7 @@ export class Node {
         this.identified.push(address);
         return this.answers.get(address);
       },
+      peerAddresses: () => [],
       transfer: async (topicId, partition, to) => void this.transfers.push({ topicId, partition, to }),
       mayLead: (broker) => !this.late.has(broker),
       isBusy: (broker) => this.late.has(broker),

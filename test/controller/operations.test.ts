@@ -72,45 +72,32 @@ describe('adding partitions to a topic', () => {
     quorum.apply([{ type: 'brokerState', brokerId: 1 as BrokerId, state: 'draining' }]);
     expect(refusal(() => operate(quorum.image, grow(4)))).toBe('INVALID_REPLICATION_FACTOR');
   });
-
-  test('requires feature level 3', () => {
-    const { image } = new Quorum();
-    expect(refusalOf(() => operationRecords({ ...image, featureLevel: 2 }, grow(5), allRead(3)))).toBe(
-      'UNSUPPORTED_VERSION: This needs feature level 3, but the cluster is at 2. When all brokers are upgraded, raise it with flotilla feature upgrade.',
-    );
-  });
 });
 
 describe('the feature level', () => {
   const raise = (level: number): Operation => ({ type: 'raiseFeatureLevel', level });
-  const before = { ...new Quorum().image, featureLevel: 2 };
+  const before = { ...new Quorum().image, featureLevel: 17 };
 
   test('rises once every broker supports it', () => {
-    expect(operate(before, raise(3)).featureLevel).toBe(3);
-    expect(operationRecords(before, raise(2), allRead(2))).toEqual([]);
-  });
-
-  test('cannot enable transactions while a topic is named __transaction_state', () => {
-    const taken = { ...before, topicIds: new Map([['__transaction_state', topicId]]) };
-    expect(refusalOf(() => operationRecords(taken, raise(6), allRead(6)))).toMatch(/the name __transaction_state is reserved/);
-    expect(refusalOf(() => operationRecords(taken, raise(5), allRead(6)))).toBe('none');
+    expect(operate(before, raise(18), allRead(18)).featureLevel).toBe(18);
+    expect(operationRecords(before, raise(17), allRead(17))).toEqual([]);
   });
 
   test('cannot be lowered, or raised if a broker does not support it or is down', () => {
     const one = (level: number | undefined): OperationInput => ({
-      ...allRead(3),
-      maxFeatureLevel: (brokerId) => (brokerId === 4 ? level : 3),
+      ...allRead(18),
+      maxFeatureLevel: (brokerId) => (brokerId === 4 ? level : 18),
     });
     const refused = (level: number, input: OperationInput) => refusalOf(() => operationRecords(before, raise(level), input));
-    expect(refused(1, allRead(3))).toBe('FEATURE_UPDATE_FAILED: The cluster is at feature level 2 and cannot go back to 1.');
+    expect(refused(16, allRead(18))).toBe('FEATURE_UPDATE_FAILED: The cluster is at feature level 17 and cannot go back to 16.');
     expect(refused(19, allRead(20))).toBe(
       'FEATURE_UPDATE_FAILED: Level 19 is not known to this controller, which supports levels up to 18. Upgrade all brokers first.',
     );
-    expect(refused(3, one(2))).toBe('FEATURE_UPDATE_FAILED: Broker 4 supports levels up to 2. Upgrade it first.');
-    expect(refused(3, one(undefined))).toBe(
+    expect(refused(18, one(17))).toBe('FEATURE_UPDATE_FAILED: Broker 4 supports levels up to 17. Upgrade it first.');
+    expect(refused(18, one(undefined))).toBe(
       'FEATURE_UPDATE_FAILED: Broker 4 is down, so its supported feature level is unknown. Start it or decommission it.',
     );
-    expect(refusal(() => operationRecords(before, raise(3), one(3)))).toBe('none');
+    expect(refusal(() => operationRecords(before, raise(18), one(18)))).toBe('none');
   });
 });
 
@@ -333,11 +320,6 @@ describe('broker and cluster settings', () => {
     quorum.apply([{ type: 'brokerConfig', brokerId: nine, key: 'a', value: '1' }]);
     expect(refusal(() => operate(quorum.image, alter({ b: '1' }, [], nine)))).toBe('INVALID_REQUEST');
     expect(setOf(operate(quorum.image, alter({}, ['a'], nine)))).toEqual({});
-  });
-
-  test('require feature level 3', () => {
-    const image = { ...new Quorum().image, featureLevel: 2 };
-    expect(refusal(() => operationRecords(image, alter({ a: '1' }), allRead(3)))).toBe('UNSUPPORTED_VERSION');
   });
 });
 

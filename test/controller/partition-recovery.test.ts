@@ -6,7 +6,7 @@ import { recoverPartitionRecords } from '../../src/controller/partition-recovery
 import { leaderRecords } from '../../src/controller/topics.ts';
 import type { RecoverPartition } from '../../src/controller/types.ts';
 import { repairs } from './balancer/review.ts';
-import { Quorum, topic, topicId } from './quorum.ts';
+import { Quorum, targetsIn, topic, topicId } from './quorum.ts';
 
 let quorum: Quorum;
 beforeEach(() => {
@@ -118,14 +118,13 @@ describe('the replicas that a recovery removed', () => {
     expect(repairs(quorum.image)).toEqual({ records: [], stuck: 0 });
   });
 
-  it('are restored in batches, but not while the survivor is lost or below the feature level', () => {
+  it('are restored in batches, but not while the survivor is lost', () => {
     const partitions = Array.from({ length: REPAIRS_AT_A_TIME + 2 }, (_, partition) => partition);
     quorum = new Quorum(partitions.map(() => [0, 1, 2]));
     fence(1, 3);
     for (const partition of partitions) recover({ partition, replicaId: (5 + 3 * partition) as ReplicaId });
     const { records, stuck } = repairs(quorum.image);
-    expect([records.length, stuck]).toEqual([REPAIRS_AT_A_TIME, 0]);
-    expect(repairs({ ...quorum.image, featureLevel: 2 })).toEqual({ records: [], stuck: 0 });
+    expect([targetsIn(records).length, stuck]).toEqual([REPAIRS_AT_A_TIME, 0]);
     quorum.apply(records);
     expect(repairs(quorum.image)).toEqual({ records: [], stuck: 0 });
     const finished = quorum.image.topics.get(topicId)!.partitions.slice(0, 5);
@@ -135,10 +134,14 @@ describe('the replicas that a recovery removed', () => {
         { type: 'clearTarget', topicId, partition } as const,
       ]),
     );
-    expect(repairs(quorum.image)).toMatchObject({ records: { length: 2 }, stuck: 0 });
+    const moves = () => {
+      const { records, stuck } = repairs(quorum.image);
+      return { records: targetsIn(records).length, stuck };
+    };
+    expect(moves()).toEqual({ records: 2, stuck: 0 });
     quorum.wipe(2);
     // Only the five partitions that have their other replicas back can replace the survivor's.
-    expect(repairs(quorum.image)).toMatchObject({ records: { length: 5 }, stuck: partitions.length - 5 });
+    expect(moves()).toEqual({ records: 5, stuck: partitions.length - 5 });
   });
 
   it('are restored if a broker is available, even while many other partitions wait for one', () => {
@@ -160,7 +163,7 @@ describe('the replicas that a recovery removed', () => {
         ]),
     );
     const { records, stuck } = repairs(quorum.image);
-    expect(records).toMatchObject([{ type: 'setTarget', partition: last, replicas: [{ brokerId: 1 }, { brokerId: 2 }] }]);
+    expect(targetsIn(records)).toMatchObject([{ type: 'setTarget', partition: last, replicas: [{ brokerId: 1 }, { brokerId: 2 }] }]);
     // The last partition waits for its third replica too.
     expect(stuck).toBe(last + 1);
   });

@@ -2,13 +2,11 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import type { BrokerId, ReplicaId } from '../../src/base/ids.ts';
 import { type OperationInput, operationRecords } from '../../src/controller/operations.ts';
 import type { RestartSurvey } from '../../src/controller/types.ts';
-import { BALANCER_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { Quorum, topic, topicId } from './quorum.ts';
 
 let quorum: Quorum;
 beforeEach(() => {
   quorum = new Quorum();
-  quorum.apply([{ type: 'featureLevel', level: BALANCER_LEVEL }]);
   quorum.lead(1, 7);
 });
 
@@ -73,11 +71,5 @@ describe('the empty restart of a partition', () => {
     quorum.move(1, 2, 4);
     fence(1, 2, 3);
     expect(() => restart()).toThrow(failure('INELIGIBLE_REPLICA', /broker 4 may still be usable/));
-  });
-
-  it('needs feature level 17', () => {
-    fence(1, 2, 3);
-    quorum.image = { ...quorum.image, featureLevel: BALANCER_LEVEL - 1 };
-    expect(() => restart()).toThrow(failure('UNSUPPORTED_VERSION', /needs feature level 17/));
   });
 });

@@ -10,6 +10,9 @@ import { repairs } from './balancer/review.ts';
 export const topicId = uuid<TopicId>(1);
 export const topic = 'topic-1';
 
+/** Returns the records that start moves, without those that give their reasons or pin them. */
+export const targetsIn = (records: readonly MetadataRecord[]) => records.filter(({ type }) => type === 'setTarget');
+
 /** Five brokers, and topic-1 whose partition 0 is on brokers 1 to 3 as replicas 4 to 6. */
 export class Quorum {
   image: MetadataImage;
@@ -35,7 +38,7 @@ export class Quorum {
   repair() {
     const { records, stuck } = repairs(this.image);
     this.apply(records);
-    return { records: records.length, stuck };
+    return { records: targetsIn(records).length, stuck };
   }
 
   wipe(brokerId: number): void {

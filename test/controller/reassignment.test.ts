@@ -5,8 +5,7 @@ import { MAX_REASSIGNMENTS, reassignRecords, reportRecords } from '../../src/con
 import type { CommittedConfiguration } from '../../src/controller/types.ts';
 import { namedReplicas } from '../../src/metadata/image.ts';
 import { brokerRecord, uuid } from '../metadata/arbitrary.ts';
-import { repairs } from './balancer/review.ts';
-import { Quorum, refusalOf, topic, topicId } from './quorum.ts';
+import { Quorum, refusalOf, targetsIn, topic, topicId } from './quorum.ts';
 
 describe('a reassignment', () => {
   test('keeps the ids of remaining replicas, and gives new replicas unused ids', () => {
@@ -82,7 +81,7 @@ describe('a reassignment', () => {
     ]);
   });
 
-  test('is refused for an unknown partition, for an offline broker, and below the feature level', () => {
+  test('is refused for an unknown partition and for an offline broker', () => {
     const quorum = new Quorum();
     const refused = (name: string, partition: number, code: string, image = quorum.image) =>
       expect(() => reassignRecords(image, [{ topic: name, partition, brokers: [1 as BrokerId] }])).toThrow(
@@ -90,7 +89,6 @@ describe('a reassignment', () => {
       );
     refused('nowhere', 0, 'UNKNOWN_TOPIC_OR_PARTITION');
     refused(topic, 1, 'UNKNOWN_TOPIC_OR_PARTITION');
-    refused(topic, 0, 'UNSUPPORTED_VERSION', { ...quorum.image, featureLevel: 1 });
     const same = { topic, partition: 0, brokers: [1 as BrokerId] };
     expect(refusalOf(() => reassignRecords(quorum.image, [same, same]))).toBe('INVALID_REQUEST: topic-1-0 is named twice.');
     const many = Array.from({ length: MAX_REASSIGNMENTS + 1 }, () => same);
@@ -99,12 +97,9 @@ describe('a reassignment', () => {
     );
     const wide = new Quorum(Array.from({ length: MAX_REASSIGNMENTS }, () => [0]));
     const each = Array.from({ length: MAX_REASSIGNMENTS }, (_, partition) => ({ topic, partition, brokers: [2 as BrokerId] }));
-    expect(reassignRecords(wide.image, each)).toHaveLength(MAX_REASSIGNMENTS);
+    expect(targetsIn(reassignRecords(wide.image, each))).toHaveLength(MAX_REASSIGNMENTS);
     expect(refusalOf(() => reassignRecords(quorum.image, [{ ...same, partition: 1 }]))).toBe(
       'UNKNOWN_TOPIC_OR_PARTITION: topic-1-1 does not exist. The topic has 1 partition.',
-    );
-    expect(refusalOf(() => reassignRecords({ ...quorum.image, featureLevel: 1 }, [same]))).toBe(
-      'UNSUPPORTED_VERSION: Moving replicas needs feature level 2, but this cluster is at 1. Upgrade all brokers first, then run flotilla feature upgrade.',
     );
     quorum.apply([
       { type: 'fenceBroker', brokerId: 4 as BrokerId },
@@ -120,6 +115,7 @@ describe('a reassignment', () => {
 
   test('is idempotent, and blocks a different reassignment until it is cancelled', () => {
     const quorum = new Quorum();
+    expect(quorum.move(1, 2, 3)).toMatchObject([{ type: 'pinPartitions', pinned: true }]);
     expect(quorum.move(1, 2, 3)).toEqual([]);
     quorum.move(1, 2, 4);
     const added = quorum.target![2]![0];
@@ -200,13 +196,11 @@ describe('a report', () => {
     expect(quorum.target).toHaveLength(3);
   });
 
-  test('is ignored below the feature level, for an old group, and for a replica that has already failed', () => {
-    const { quorum, voters } = moving();
+  test('is ignored for an old group, and for a replica that has already failed', () => {
+    const { quorum } = moving();
     const failed = [{ topicId, partition: 0, generation: 0, replicaId: 5 as ReplicaId }];
-    const of = (more: object, image = quorum.image) =>
-      reportRecords(image, { brokerId: 2 as BrokerId, incarnation: 1, committed: [], failed, ...more });
+    const of = (more: object) => reportRecords(quorum.image, { brokerId: 2 as BrokerId, incarnation: 1, committed: [], failed, ...more });
     expect(of({})).toHaveLength(1);
-    expect(of({ committed: [quorum.committed(3, 20, voters)] }, { ...quorum.image, featureLevel: 1 })).toEqual([]);
     expect(of({ failed: [{ ...failed[0], generation: 1 }] })).toEqual([]);
     expect(of({ failed: [{ ...failed[0], partition: 1 }] })).toEqual([]);
     quorum.fail(2);
@@ -321,10 +315,9 @@ describe('a lost replica', () => {
     expect(new Set(ids).size).toBe(MAX_REBUILDS + 3);
   });
 
-  test('is not replaced below the feature level, or on a broker that must give up its replicas', () => {
+  test('is not replaced on a broker that must give up its replicas', () => {
     const quorum = new Quorum();
     quorum.wipe(2);
-    expect(repairs({ ...quorum.image, featureLevel: 1 })).toEqual({ records: [], stuck: 0 });
     for (const record of [
       { type: 'brokerState', brokerId: 2 as BrokerId, state: 'decommissioning' },
       { type: 'processRoles', brokerId: 2 as BrokerId, roles: { broker: false, controller: true } },

@@ -48,9 +48,6 @@ describe('another process on the directory of a registered broker', () => {
     ['the broker answers there with another directory', { directoryId: uuid(9), incarnation: 1 }, {}, true],
     ['the new process itself answers there', { incarnation: 2 }, {}, true],
     ['the registered process answers', { incarnation: 1 }, {}, false],
-    ['a process without an incarnation answers at another address', {}, {}, false],
-    ['a process without an incarnation answers at the address of the new process', {}, { peerAddress: at }, true],
-    ['incarnation 0 counts as no incarnation', { incarnation: 0 }, { peerAddress: at }, true],
   ])('is accepted or refused: %s', async (_when, answer, asks, may) => {
     const refusal = `Broker 2 is already running with a process on a copy of the data directory ${process2.directoryId} at ${at}. Stop it, or give this broker another node.id and an empty log.dirs.`;
     expect(await check(answer, asks)).toEqual([[at], may ? 1 : refusal]);
@@ -93,7 +90,6 @@ describe('a registration', () => {
       { type: 'registerBroker', ...record },
       { type: 'processRoles', brokerId: two, roles },
     ]);
-    expect(registrationRecords({ ...quorum.image, featureLevel: 2 }, { ...process2, roles }, live())).toHaveLength(1);
   });
 
   test('with another disk is refused while the old process is live', () => {

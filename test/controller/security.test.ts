@@ -1,12 +1,10 @@
 import { create } from '@bufbuild/protobuf';
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { type OperationInput, operationRecords } from '../../src/controller/operations.ts';
 import { MAX_SECURITY_CHANGES, MAX_TOKENS_PER_REQUESTER, MAX_TOTALS, securityRecords } from '../../src/controller/security.ts';
 import type { ChangeSecurity } from '../../src/controller/types.ts';
 import { operationFromWire, operationToWire } from '../../src/controller/wire.ts';
 import { OperateRequestSchema } from '../../src/gen/flotilla/v1/admin_pb.ts';
-import { emptyImage } from '../../src/metadata/apply.ts';
 import { emptySecurity, type SecurityImage } from '../../src/metadata/security.ts';
 import { applySecurityRecord, KEPT_REVOCATIONS } from '../../src/metadata/security-apply.ts';
 import type { SecurityRecord } from '../../src/metadata/security-records.ts';
@@ -76,13 +74,6 @@ describe('a change', () => {
     expect(decided(stateOf(...changes), changes)).toEqual([]);
   });
 
-  test('requires feature level 5', () => {
-    const at = (featureLevel: number) => () =>
-      operationRecords({ ...emptyImage, featureLevel }, { type: 'changeSecurity', changes }, {} as OperationInput);
-    expect(at(4)).toThrow(/needs feature level 5, but the cluster is at 4.*flotilla feature upgrade/);
-    expect(at(5)()).toEqual(changes);
-  });
-
   test('reaches the controller unchanged, and cannot carry other record types', () => {
     const requiredAdministrator = { principal: 'User:alice', host: '10.0.0.1', allowsWithoutAcl: true };
     const conditions = { onlyAsFirstUsers: true, requiredUsers: ['alice'], seenPasswords: new Map([['bob', '']]), requiredAdministrator };
@@ -100,7 +91,11 @@ describe('a user', () => {
   const before = stateOf(user('alice'), issued(), other);
 
   test('loses its tokens with any of its credentials, and not when it gains a mechanism', () => {
-    expect(decided(before, [remove('SCRAM-SHA-256')])).toEqual([remove('SCRAM-SHA-256'), { type: 'removeToken', tokenId: 'token-1' }]);
+    expect(decided(before, [remove('SCRAM-SHA-256')])).toEqual([
+      remove('SCRAM-SHA-256'),
+      { type: 'removeToken', tokenId: 'token-1' },
+      { type: 'revokeUser', user: 'alice', serial: 1 },
+    ]);
     const swap = [remove('SCRAM-SHA-256'), user('alice', { mechanism: 'SCRAM-SHA-512' })];
     expect(decided(before, swap)).toEqual([...swap, { type: 'removeToken', tokenId: 'token-1' }]);
     expect(decided(before, swap.slice(1))).toEqual(swap.slice(1));
@@ -123,14 +118,12 @@ test('limits apply per request, per requester and per cluster', () => {
   expect(decided(full, [user('7', { iterations: 8192 })])).toHaveLength(1);
 });
 
-test('a removal is recorded only from feature level 13 on, and old revocations make room', () => {
+test('a removal is recorded and old revocations make room', () => {
   const added = user('ann');
   const revoked = (name: string, serial: number) => ({ type: 'revokeUser', user: name, serial }) as const;
   const security = stateOf(added, revoked('old', 1), revoked('recent', 2 * KEPT_REVOCATIONS - 1));
   const removal = { type: 'removeCredential', user: 'ann', mechanism: added.credential.mechanism } as const;
-  const at = (featureLevel: number) =>
-    operationRecords({ ...emptyImage, featureLevel, security }, { type: 'changeSecurity', changes: [removal] }, {} as OperationInput);
   const revocation = revoked('ann', 2 * KEPT_REVOCATIONS);
-  expect([at(12), at(13)]).toEqual([[removal], [removal, revocation]]);
+  expect(decided(security, [removal])).toEqual([removal, revocation]);
   expect([...applySecurityRecord(security, revocation).revocations.keys()].sort()).toEqual(['ann', 'recent']);
 });

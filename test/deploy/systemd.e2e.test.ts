@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { root } from '../../scripts/repository.ts';
 import { TemporaryDirectory } from '../processes.ts';
@@ -21,9 +21,12 @@ describe.each(['flotilla.service', 'flotilla-worker.service'])('%s', (name) => {
     expect(analyze('verify', path)).toMatchObject({ status: 0, stderr: '' });
   });
 
-  test('the unit starts even if Node is not on PATH', () => {
+  test("the unit's command runs with the Node on its PATH", () => {
     const [, command = ''] = /^ExecStart=(.*) (?:start|worker) /m.exec(unit) ?? [];
     const [file = '', ...args] = command.split(' ');
-    expect(spawnSync(file, [...args, '--help'], { env: { PATH: '/nowhere' }, encoding: 'utf8' })).toMatchObject({ status: 0, stderr: '' });
+    expect(spawnSync(file, [...args, '--help'], { env: { PATH: dirname(process.execPath) }, encoding: 'utf8' })).toMatchObject({
+      status: 0,
+      stderr: '',
+    });
   });
 });

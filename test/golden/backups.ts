@@ -68,7 +68,7 @@ const history: LogHistory = {
 };
 
 export const backupFormats = [
-  { name: 'backup-root-v1', write: () => encodeRoot(root), read: (bytes: Uint8Array) => decodeRoot(bytes, 'key'), says: root },
+  { name: 'backup-root-v1', read: (bytes: Uint8Array) => decodeRoot(bytes, 'key'), says: root },
   {
     name: 'backup-root-v2',
     write: () => encodeRoot(rootWithDefaults),

@@ -1,6 +1,4 @@
-/** The subscriptions to clients' metrics, from feature level 16. */
-import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
-import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
+import { decodeImage } from '../../src/metadata/checkpoint.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
 import type { Format } from './formats.ts';
@@ -30,7 +28,6 @@ export const clientMetricsFormats: readonly Format[] = [
   },
   {
     name: 'metadata-image-v11',
-    write: () => encodeImage(applyRecords(emptyImage, 1, records).image),
     read: (bytes) => [...decodeImage(bytes).metricsSubscriptions],
     says: [
       ['billing', billing],

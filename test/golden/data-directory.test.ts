@@ -97,7 +97,7 @@ test('a data directory of format 1 opens with all its data', async () => {
 test('a data directory of feature level 11 opens with its bare logs and shared tails', async () => {
   const file = new URL('data-directory-v3.txt', import.meta.url);
   if (process.env['NEW_GOLDEN'] !== undefined && !existsSync(file)) {
-    const broker = await new ManyLogs(3, { ...SMALL_WAL, manyLogs: 0, sharesFiles: true, heldTailsMemory: 0 }).start();
+    const broker = await new ManyLogs(3, { ...SMALL_WAL, manyLogs: 0, heldTailsMemory: 0 }).start();
     for (let round = 0; round < 3; round++) {
       await broker.produce(broker.all);
       await broker.settle();

@@ -91,11 +91,6 @@ export const messages = [
   { type: 'timeoutNow', ...envelope },
 ] as readonly Message[];
 /** The messages from before pulls were added. */
-export const messagesV1: readonly Message[] = [
-  ...messages.slice(0, 3),
-  { type: 'voteResponse', ...envelope, pre: false, granted: true, lastIndex: 0, lastTerm: 0 },
-  { type: 'timeoutNow', ...envelope },
-];
 export const beats = [
   { type: 'heartbeat', ...envelope, commit: 3, readContext: 8, quiesce: false, check: undefined, verdict: false, over: 0 },
   { type: 'heartbeatResponse', ...envelope, readContext: 8, awake: false, check: undefined },

@@ -1,6 +1,5 @@
 /** The metadata at feature level 14, which the releases before it must refuse. */
-import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
-import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
+import { decodeImage } from '../../src/metadata/checkpoint.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
 import type { Format } from './formats.ts';
@@ -17,7 +16,6 @@ export const featureLevelFormats: readonly Format[] = [
   },
   {
     name: 'metadata-image-v9',
-    write: () => encodeImage(applyRecords(emptyImage, 1, records).image),
     read: (bytes) => decodeImage(bytes).featureLevel,
     says: 14,
     uncovered: 'all',

@@ -3,11 +3,11 @@
 import { concat } from '../../src/base/bytes.ts';
 import type { ReplicaId } from '../../src/base/ids.ts';
 import { ProducerState } from '../../src/broker/partition/producer-state.ts';
-import { decodeGroups, encodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
+import { decodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
 import type { GroupsImage } from '../../src/coordinator/group/state/image.ts';
 import { groupCodec } from '../../src/coordinator/group/state/records.ts';
 import { applyRecords } from '../../src/metadata/apply.ts';
-import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
+import { decodeImage } from '../../src/metadata/checkpoint.ts';
 import type { MetadataImage } from '../../src/metadata/image.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../src/raft/core/configuration.ts';
@@ -15,7 +15,7 @@ import type { Entry } from '../../src/raft/core/entry.ts';
 import { decodeEntry } from '../../src/raft/core/entry-codec.ts';
 import type { Message } from '../../src/raft/core/types.ts';
 import { decodeFrame, encodeFrames, type GroupMessage } from '../../src/raft/frames/codec.ts';
-import { decodeHeartbeat, encodeHeartbeat } from '../../src/raft/liveness/heartbeat-codec.ts';
+import { decodeHeartbeat } from '../../src/raft/liveness/heartbeat-codec.ts';
 import { decodeSnapshotMessage, encodeSnapshotMessage } from '../../src/raft/snapshot/codec.ts';
 import { decodeBatch, readBatchHeader, validateBatch } from '../../src/record/batch.ts';
 import { decodeCheckpoint, encodeCheckpoint } from '../../src/rsm/checkpoint.ts';
@@ -36,7 +36,6 @@ import { clientMetricsFormats } from './client-metrics.ts';
 import { encryptedBodyFormat } from './encrypted-body.ts';
 import {
   batch,
-  beats,
   classicRecords,
   configuration,
   copiedDirectoryFile,
@@ -51,7 +50,6 @@ import {
   image,
   log,
   messages,
-  messagesV1,
   movedImage,
   moves,
   offsetTransactionRecords,
@@ -449,12 +447,6 @@ export const formats: readonly Format[] = [
     uncovered: [],
   },
   {
-    name: 'raft-frame-v1',
-    read: (bytes) => plain(decodeFrame(bytes)),
-    says: plain(grouped(messagesV1)),
-    uncovered: 'all',
-  },
-  {
     name: 'raft-frame-v2',
     write: () => concat(encodeFrames(grouped(messages)).flat()),
     read: (bytes) => plain(decodeFrame(bytes)),
@@ -464,25 +456,9 @@ export const formats: readonly Format[] = [
   ...NUMBERED_FRAMES,
   ...SHARED_FILES,
   {
-    name: 'heartbeat-frame-v1',
-    read: decodeHeartbeat,
-    says: {
-      incarnation: 6,
-      seq: 99,
-      diskFresh: true,
-      loopFresh: true,
-      hasRoom: true,
-      wake: false,
-      quiesced: { count: 0, hash: 0 },
-      messages: grouped(beats),
-    },
-    uncovered: 'all',
-  },
-  {
     name: 'heartbeat-frame-v2',
-    write: () => encodeHeartbeat(heartbeatOfV2),
     read: decodeHeartbeat,
-    says: heartbeatOfV2,
+    says: { ...heartbeatOfV2, heardSeq: 0 },
     uncovered: 'all',
   },
   {
@@ -529,42 +505,36 @@ export const formats: readonly Format[] = [
   },
   {
     name: 'metadata-image-v6',
-    write: () => encodeImage(parityImage),
     read: (bytes) => parityText(decodeImage(bytes)),
     says: parityText(parityImage),
     uncovered: 'all',
   },
   {
     name: 'metadata-image-v5',
-    write: () => encodeImage(machinesImage),
     read: (bytes) => securedText(decodeImage(bytes)),
     says: securedText(machinesImage),
     uncovered: 'all',
   },
   {
     name: 'metadata-image-v4',
-    write: () => encodeImage(securedImage),
     read: (bytes) => securedText(decodeImage(bytes)),
     says: securedText(securedImage),
     uncovered: 'all',
   },
   {
     name: 'metadata-image-v3',
-    write: () => encodeImage({ ...movedImage, featureLevel: 4 }),
     read: (bytes) => imageText(decodeImage(bytes)),
     says: imageText({ ...movedImage, featureLevel: 4 }),
     uncovered: 'all',
   },
   {
     name: 'metadata-image-v2',
-    write: () => encodeImage(movedImage),
     read: (bytes) => imageText(decodeImage(bytes)),
     says: imageText(movedImage),
     uncovered: 'all',
   },
   {
     name: 'metadata-image-v1',
-    write: () => encodeImage(image),
     read: (bytes) => imageText(decodeImage(bytes)),
     says: imageText(image),
     uncovered: 'all',
@@ -578,7 +548,6 @@ export const formats: readonly Format[] = [
   },
   {
     name: 'groups-v1',
-    write: () => encodeGroups(groups),
     read: (bytes) => groupsText(decodeGroups(bytes)),
     says: groupsText(groups),
     uncovered: 'all',
@@ -592,7 +561,6 @@ export const formats: readonly Format[] = [
   },
   {
     name: 'groups-v2',
-    write: () => encodeGroups(groupsOfBothKinds),
     read: (bytes) => groupsText(decodeGroups(bytes)),
     says: groupsText(groupsOfBothKinds),
     uncovered: 'all',
@@ -606,7 +574,6 @@ export const formats: readonly Format[] = [
   },
   {
     name: 'groups-v3',
-    write: () => encodeGroups(groupsWithTransactions),
     read: (bytes) => groupsText(decodeGroups(bytes)),
     says: groupsText(groupsWithTransactions),
     uncovered: 'all',

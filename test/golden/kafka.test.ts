@@ -4,9 +4,9 @@
  * Flotilla uses the same RecordBatch v2.
  */
 import { describe, expect, test } from 'vitest';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { decodeBatch, readBatchHeader, splitBatches, stampBatch, validateBatch } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import type { Record } from '../../src/record/types.ts';
 import { compression } from '../record/fixtures.ts';
 import { readGolden, toText } from './files.ts';

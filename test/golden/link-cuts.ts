@@ -3,7 +3,7 @@ import type { BrokerId, DirectoryId, TopicId } from '../../src/base/ids.ts';
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
 import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { MarkerBuilder, readMarker } from '../../src/record/marker.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
 import type { Format } from './formats.ts';
@@ -51,7 +51,7 @@ export const linkCutFormats: readonly Format[] = [
   },
   {
     name: 'rollback-marker-v0',
-    write: () => new MarkerBuilder(nativeCrc32c).build(rollback, 1_800_000_060_000),
+    write: () => new MarkerBuilder(crc32c).build(rollback, 1_800_000_060_000),
     read: readMarker,
     says: rollback,
     uncovered: 'all',

@@ -1,12 +1,9 @@
 /** The marks on the offsets and ACLs that a link has copied, from feature level 16. */
 import type { TopicId } from '../../src/base/ids.ts';
-import { groupRecord, newGroup } from '../../src/coordinator/group/members/membership.ts';
-import { applyGroupRecords, noGroups } from '../../src/coordinator/group/state/apply.ts';
-import { decodeGroups, encodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
+import { decodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
 import { partitionKey } from '../../src/coordinator/group/state/partition-key.ts';
 import { type GroupRecord, groupCodec } from '../../src/coordinator/group/state/records.ts';
-import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
-import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
+import { decodeImage } from '../../src/metadata/checkpoint.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
 import { type Acl, aclKey } from '../../src/security/acl.ts';
@@ -18,11 +15,6 @@ const copied = partitionKey(topicId, 300);
 const position = { offset: 10_000_000_000, leaderEpoch: -1, metadata: 'später', acknowledged: [] };
 const committedAtMs = 1_800_000_000_000;
 const mark: GroupRecord = { type: 'offsetsCopied', groupId: 'billing', partitions: new Set([copied]) };
-const groups = applyGroupRecords(noGroups, [
-  groupRecord(newGroup('billing')),
-  { type: 'offsets', groupId: 'billing', committedAtMs, offsets: new Map([own, copied].map((key) => [key, position])) },
-  mark,
-]).state;
 
 const ofUser: Acl = {
   resourceType: 'topic',
@@ -50,7 +42,6 @@ export const linkMarkFormats: readonly Format[] = [
   },
   {
     name: 'groups-copied-v7',
-    write: () => encodeGroups(groups),
     read: (bytes) => [own, copied].map((key) => decodeGroups(bytes).groups.get('billing')?.offsets.get(key)),
     says: [
       { ...position, committedAtMs },
@@ -67,7 +58,6 @@ export const linkMarkFormats: readonly Format[] = [
   },
   {
     name: 'metadata-image-copied-acls-v11',
-    write: () => encodeImage(applyRecords(emptyImage, 1, records).image),
     read: (bytes) => [ofUser, ofGroup].map((acl) => decodeImage(bytes).security.acls.get(aclKey(acl))),
     says: [
       { ...ofUser, link: 'old' },

@@ -108,7 +108,6 @@ export const linkFormats: readonly Format[] = [
   },
   {
     name: 'metadata-image-links-v11',
-    write: () => encodeImage(applyRecords(emptyImage, 1, records).image),
     read: (bytes) => [decodeImage(bytes).links?.get('old'), decodeImage(bytes).links?.size, decodeImage(bytes).topics.get(topicId)?.mirror],
     says: [link, 1, promoted],
     uncovered: 'all',

@@ -3,7 +3,7 @@ import type { TopicId } from '../../src/base/ids.ts';
 import { groupRecord, newGroup } from '../../src/coordinator/group/members/membership.ts';
 import { OffsetsLogReader } from '../../src/coordinator/group/offsets/log-reader.ts';
 import { applyGroupRecords, noGroups } from '../../src/coordinator/group/state/apply.ts';
-import { decodeGroups, encodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
+import { decodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
 import type { CommittedOffset, GroupsImage } from '../../src/coordinator/group/state/image.ts';
 import { partitionKey } from '../../src/coordinator/group/state/partition-key.ts';
 import { type GroupRecord, groupCodec } from '../../src/coordinator/group/state/records.ts';
@@ -55,7 +55,6 @@ export const offsetsLogFormats: readonly Format[] = [
   },
   {
     name: 'groups-v4',
-    write: () => encodeGroups(image),
     read: (bytes) => listed(decodeGroups(bytes)),
     says: listed(image),
     uncovered: 'all',

@@ -34,13 +34,13 @@ export const placementFormats: readonly Format[] = [
     name: 'metadata-image-v12',
     write: () => encodeImage(applyRecords(emptyImage, 1, records).image),
     read: (bytes) => {
-      const { formedAtLevel, topics } = decodeImage(bytes);
+      const { isFormedWithBalancer, topics } = decodeImage(bytes);
       const { partitions } = topics.get(topicId)!;
       const pinned = partitions.filter((each) => each.pinned).map((each) => each.partition);
-      return { formedAtLevel, pinned, reasons: partitions.map((each) => each.target?.reason) };
+      return { isFormedWithBalancer, pinned, reasons: partitions.map((each) => each.target?.reason) };
     },
     says: {
-      formedAtLevel: 17,
+      isFormedWithBalancer: true,
       pinned: [1, 7],
       reasons: ['lost-replica', 'decommission', 'spread', 'full-disk', 'leader-rack', 'disk-usage', 'replica-count', undefined],
     },

@@ -1,6 +1,4 @@
-/** The formats of queues and share groups. */
-import { applyGroupRecords, noGroups } from '../../src/coordinator/group/state/apply.ts';
-import { decodeGroups, encodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
+import { decodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
 import type { GroupsImage } from '../../src/coordinator/group/state/image.ts';
 import { type GroupRecord, groupCodec } from '../../src/coordinator/group/state/records.ts';
 import { Cause, changeCodec, type QueueChange } from '../../src/queue/changes.ts';
@@ -86,7 +84,6 @@ const records: readonly GroupRecord[] = [
   { type: 'shareMemberRemoved', groupId, memberId: 'n' },
   { type: 'shareGroupRemoved', groupId: 'gone' },
 ];
-const { state: groups } = applyGroupRecords(noGroups, records);
 const groupsText = ({ shareGroups }: GroupsImage) =>
   shareGroups?.valuesByKey().map((group) => ({ ...group, members: group.members.valuesByKey() }));
 
@@ -100,7 +97,6 @@ export const queueFormats: readonly Format[] = [
   },
   {
     name: 'partition-state-v3',
-    write: () => joinSnapshot(producers, queues),
     read: (bytes) => [[...splitSnapshot(bytes).producers], queuesText(splitSnapshot(bytes).queues)],
     says: [[...producers], queuesText(queues)],
     uncovered: 'all',
@@ -114,7 +110,6 @@ export const queueFormats: readonly Format[] = [
   },
   {
     name: 'partition-state-v4',
-    write: () => joinSnapshot(producers, counted),
     read(bytes) {
       const { queues: all, producers: rest } = splitSnapshot(bytes);
       return [[...rest], queuesText(all), Array.from(all?.groups.values() ?? [], (state) => state.losses)];
@@ -149,7 +144,6 @@ export const queueFormats: readonly Format[] = [
   },
   {
     name: 'groups-v6',
-    write: () => encodeGroups(groups),
     read: (bytes) => groupsText(decodeGroups(bytes)),
     says: [{ groupId, epoch: 4, topics: ['jobs', 'mails'], members: [member] }],
     uncovered: 'all',

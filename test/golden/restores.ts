@@ -81,7 +81,6 @@ export const restoreFormats: readonly Format[] = [
   },
   {
     name: 'metadata-image-v10',
-    write: () => encodeImage(applyRecords(emptyImage, 1, records).image),
     read(bytes) {
       const image = decodeImage(bytes);
       const sources = ['1', '5'].map((digit) => image.topics.get(idOf(digit))?.source);

@@ -1,20 +1,18 @@
 /** The versions of a log's snapshot record. */
 import { crc32 } from '../../src/platform/crc32.ts';
-import { decodeSnapshot, encodeSnapshot } from '../../src/storage/snapshot/record.ts';
+import { decodeSnapshot } from '../../src/storage/snapshot/record.ts';
 import { snapshot, snapshotWithOffsets } from './examples.ts';
 import type { Format } from './formats.ts';
 
 export const snapshotFormats: readonly Format[] = [
   {
     name: 'segment-snapshot-v4-with-offsets',
-    write: () => encodeSnapshot(snapshotWithOffsets, crc32),
     read: (bytes) => decodeSnapshot(bytes, crc32),
     says: snapshotWithOffsets,
     uncovered: [],
   },
   {
     name: 'segment-snapshot-v4',
-    write: () => encodeSnapshot(snapshot, crc32),
     read: (bytes) => decodeSnapshot(bytes, crc32),
     says: snapshot,
     uncovered: [],

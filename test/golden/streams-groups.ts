@@ -1,7 +1,6 @@
 /** Streams groups, from feature level 16. */
 import type { TopicId } from '../../src/base/ids.ts';
-import { applyGroupRecords, noGroups } from '../../src/coordinator/group/state/apply.ts';
-import { decodeGroups, encodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
+import { decodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
 import { type GroupRecord, groupCodec } from '../../src/coordinator/group/state/records.ts';
 import type { TaskHoldings } from '../../src/coordinator/group/streams/image.ts';
 import { type Tasks, taskId } from '../../src/coordinator/group/streams/tasks.ts';
@@ -59,12 +58,6 @@ const records: readonly GroupRecord[] = [
   { type: 'streamsTarget', groupId, memberId: 'one', tasks: target },
   { type: 'streamsHeld', groupId, memberId: 'one', ...holding },
 ];
-const epochs = { epoch: 202, assignmentEpoch: 201, metadataIndex: 9, emptySinceMs: 0 };
-const image = applyGroupRecords(noGroups, [
-  { type: 'group', groupId, protocolType: 'streams', assignor: 'sticky', ...epochs },
-  { type: 'group', groupId: 'plain', protocolType: 'consumer', assignor: '', ...epochs },
-  ...records,
-]).state;
 
 export const streamsGroupFormats: readonly Format[] = [
   {
@@ -76,7 +69,6 @@ export const streamsGroupFormats: readonly Format[] = [
   },
   {
     name: 'groups-v7',
-    write: () => encodeGroups(image),
     read(bytes) {
       const { groups, shareGroups } = decodeGroups(bytes);
       return [

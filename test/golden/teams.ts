@@ -1,7 +1,7 @@
 /** The formats of feature level 13: groups of users, revocations, owners, and ACLs on what workers lend. */
 
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
-import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
+import { decodeImage } from '../../src/metadata/checkpoint.ts';
 import type { MetadataImage } from '../../src/metadata/image.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
@@ -48,7 +48,6 @@ export const teamsFormats: readonly Format[] = [
   },
   {
     name: 'metadata-image-v8',
-    write: () => encodeImage(image),
     read: (bytes) => imageText(decodeImage(bytes)),
     says: imageText(image),
     uncovered: 'all',

@@ -5,7 +5,7 @@ import { RECENT_PRODUCERS } from '../../src/broker/partition/producer-table.ts';
 import { partitionKey } from '../../src/coordinator/group/state/partition-key.ts';
 import { transactionsMachine } from '../../src/coordinator/transaction/machine.ts';
 import type { TransactionRecord } from '../../src/coordinator/transaction/records.ts';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { MarkerBuilder, readMarker } from '../../src/record/marker.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
 import type { Format } from './formats.ts';
@@ -71,7 +71,7 @@ export const transactionFormats: readonly Format[] = [
   },
   {
     name: 'marker-v0',
-    write: () => new MarkerBuilder(nativeCrc32c).build(marker, 1_800_000_000_000),
+    write: () => new MarkerBuilder(crc32c).build(marker, 1_800_000_000_000),
     read: readMarker,
     says: marker,
     uncovered: 'all',

@@ -1,11 +1,11 @@
 /** The formats of feature level 10: assignment data, and ACLs of connectors. */
 import { groupRecord, newGroup } from '../../src/coordinator/group/members/membership.ts';
 import { applyGroupRecords, noGroups } from '../../src/coordinator/group/state/apply.ts';
-import { decodeGroups, encodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
+import { decodeGroups } from '../../src/coordinator/group/state/checkpoint.ts';
 import type { GroupsImage } from '../../src/coordinator/group/state/image.ts';
 import { type GroupRecord, groupCodec } from '../../src/coordinator/group/state/records.ts';
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
-import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
+import { decodeImage } from '../../src/metadata/checkpoint.ts';
 import type { MetadataImage } from '../../src/metadata/image.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { decodeRecords, encodeRecords } from '../../src/rsm/codec.ts';
@@ -49,7 +49,6 @@ export const workersFormats: readonly Format[] = [
   ...Object.entries({ 'groups-v5': withLog, 'groups-v5-without-log': withoutLog }).map(
     ([name, groups]): Format => ({
       name,
-      write: () => encodeGroups(groups),
       read: (bytes) => groupsText(decodeGroups(bytes)),
       says: groupsText(groups),
       uncovered: 'all',
@@ -64,7 +63,6 @@ export const workersFormats: readonly Format[] = [
   },
   {
     name: 'metadata-image-v7',
-    write: () => encodeImage(image),
     read: (bytes) => imageText(decodeImage(bytes)),
     says: imageText(image),
     uncovered: 'all',

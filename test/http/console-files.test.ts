@@ -33,11 +33,11 @@ it('the bundle has the licenses of packages that the console imports only indire
   expect(libraries['licenses.txt']).toMatch(/^# style-mod \S+ \(MIT\)\n\nCopyright/m);
 });
 
-it('each package that the console imports is a development dependency', () => {
-  const { devDependencies } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
+it('each package that the console imports is a dependency', () => {
+  const { dependencies, devDependencies } = JSON.parse(readFileSync(new URL('../../package.json', import.meta.url), 'utf8'));
   const entries = modules.filter((path) => !path.startsWith('shared/'));
   const packages = entries.map((path) => /^(?:@[^/]+\/)?[^/]+/.exec(path.replace(/\.js$/, ''))[0]);
-  expect(packages.filter((name) => !(name in devDependencies))).toEqual([]);
+  expect(packages.filter((name) => !(name in dependencies || name in devDependencies))).toEqual([]);
 });
 
 it.each([

@@ -1,5 +1,5 @@
 /**
- * `npx node test/jepsen-lite/kill-all.ts [--kills N --seconds N --seed N --brokers N --set key=value]`
+ * `node test/jepsen-lite/kill-all.ts [--kills N --seconds N --seed N --brokers N --set key=value]`
  *
  * Repeatedly kills all brokers at once, at random times under load, and restarts them on the same directories. Every few kills, everything
  * is read back and checked as in jepsen-lite. At the end, the topics of all rounds are read once more. Exits with 1 on any anomaly, if a
@@ -37,7 +37,7 @@ const { values } = parseArgs({
     set: { type: 'string', multiple: true, default: ['flotilla.wal.file.bytes=1MiB', 'log.segment.bytes=200KiB'] },
   },
 });
-const replay = `npx node test/jepsen-lite/kill-all.ts --kills ${values.kills} --seed ${values.seed}${values.set.map((each) => ` --set ${each}`).join('')}`;
+const replay = `node test/jepsen-lite/kill-all.ts --kills ${values.kills} --seed ${values.seed}${values.set.map((each) => ` --set ${each}`).join('')}`;
 console.log(replay);
 const random = new SeededRandom(Number(values.seed));
 const startedMs = performance.now();

@@ -7,7 +7,7 @@ import type { Timer } from '../../src/base/environment.ts';
 import { initProducerId } from '../../src/kafka/api/init-producer-id.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import type { Read } from '../../src/kafka/wire/codec.ts';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { stampProducer } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import type { RecordHeader } from '../../src/record/types.ts';
@@ -83,7 +83,7 @@ const retriable: ReadonlySet<number> = new Set([2, 3, 5, 6, 7, 13, 19, 20, 56, 7
 export class IdempotentProducer {
   readonly #client: ClusterClient;
   readonly #options: IdempotentProducerOptions;
-  readonly #builder = new BatchBuilder({ crc32c: nativeCrc32c });
+  readonly #builder = new BatchBuilder({ crc32c });
   readonly #lanes = new Map<string, Lane>();
   #producerId = -1;
   #epoch = 0;
@@ -236,7 +236,7 @@ export class IdempotentProducer {
       batch.sequence = lane.nextSequence;
       batch.wasReset = true;
       lane.nextSequence += batch.records.length;
-      stampProducer(batch.bytes, this.#producerId, lane.epoch, batch.sequence, nativeCrc32c);
+      stampProducer(batch.bytes, this.#producerId, lane.epoch, batch.sequence, crc32c);
     }
   }
 

@@ -8,7 +8,7 @@ import { listOffsets } from '../../src/kafka/api/list-offsets.ts';
 import { offsetForLeaderEpoch } from '../../src/kafka/api/offset-for-leader-epoch.ts';
 import type { Read } from '../../src/kafka/wire/codec.ts';
 import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { decodeBatch, readBatchHeader, splitBatches } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import type { Record } from '../../src/record/types.ts';
@@ -219,7 +219,7 @@ export class SessionReader {
     const records: Record[] = [];
     for (const batch of splitBatches(chunks?.[0] ?? new Uint8Array())) {
       const header = readBatchHeader(batch);
-      const all = decodeBatch(batch, { compression, maxBytes: MAX_BYTES, crc32c: nativeCrc32c }, header);
+      const all = decodeBatch(batch, { compression, maxBytes: MAX_BYTES, crc32c }, header);
       records.push(...all.filter(({ offset }) => offset >= before));
       position.offset = Math.max(position.offset, header.baseOffset + header.lastOffsetDelta + 1);
       if (header.leaderEpoch < position.epoch)

@@ -5,8 +5,8 @@ import { endTxn } from '../../src/kafka/api/end-txn.ts';
 import { findCoordinator } from '../../src/kafka/api/find-coordinator.ts';
 import { initProducerId } from '../../src/kafka/api/init-producer-id.ts';
 import { txnOffsetCommit } from '../../src/kafka/api/txn-offset-commit.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { KafkaCaller } from './caller.ts';
 import type { TopicCaller } from './data.ts';
 

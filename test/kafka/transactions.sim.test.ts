@@ -5,7 +5,6 @@ import { pause } from '../../src/base/pause.ts';
 import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { describeTransactions } from '../../src/kafka/api/describe-transactions.ts';
-import { findCoordinator } from '../../src/kafka/api/find-coordinator.ts';
 import { listTransactions } from '../../src/kafka/api/list-transactions.ts';
 import { offsetFetch } from '../../src/kafka/api/offset-fetch.ts';
 import { updateFeatures } from '../../src/kafka/api/update-features.ts';
@@ -239,33 +238,10 @@ describe('temporary errors', () => {
   );
 });
 
-describe('the feature transaction.version', () => {
-  /** Connects to a broker that sees the cluster at this feature level. */
-  async function atLevel(featureLevel: number, changed: Partial<BrokerOperations> = {}): Promise<KafkaCaller> {
-    const { broker } = (await world.cluster.machine(1).operations) as BrokerOperations;
-    const metadata = { image: { ...broker.metadata.image, featureLevel } } as never;
-    return KafkaCaller.open(world, 1, 'test', { broker: { ...broker, metadata }, ...changed });
-  }
-
-  test('is 2 from feature level 6 on, and cannot be raised separately', async () => {
-    const finalized = async (featureLevel: number) => {
-      const answer = await (await atLevel(featureLevel)).ask(apiVersions, 4, { clientSoftwareName: 'test', clientSoftwareVersion: '1' });
-      return answer.finalizedFeatures.find(({ name }) => name === 'transaction.version')?.maxVersionLevel;
-    };
-    expect([await finalized(5), await finalized(6)]).toEqual([undefined, 2]);
-    const raise = { timeoutMs: 1_000, featureUpdates: [{ feature: 'transaction.version', maxVersionLevel: 2 }] };
-    expect(await (await atLevel(5)).ask(updateFeatures, 2, raise)).toMatchObject({
-      errorCode: code('INVALID_UPDATE_VERSION'),
-      errorMessage: expect.stringContaining('flotilla.version'),
-    });
-    expect(await (await atLevel(6)).ask(updateFeatures, 2, raise)).toMatchObject({ errorCode: 0 });
-  });
-
-  test("when missing, gives a producer the reason and an error code that stops librdkafka's retries", async () => {
-    const transactions = { findCoordinator: () => Promise.reject(new FlotillaError('UNSUPPORTED_VERSION', 'raise the level')) } as never;
-    expect(await (await atLevel(5, { transactions })).ask(findCoordinator, 3, { key: 'payments', keyType: 1 })).toMatchObject({
-      errorCode: code('TRANSACTIONAL_ID_AUTHORIZATION_FAILED'),
-      errorMessage: 'raise the level',
-    });
-  });
+test('the feature transaction.version is at level 2', async () => {
+  const caller = await KafkaCaller.open(world, 1, 'test');
+  const { finalizedFeatures } = await caller.ask(apiVersions, 4, { clientSoftwareName: 'test', clientSoftwareVersion: '1' });
+  expect(finalizedFeatures).toContainEqual({ name: 'transaction.version', minVersionLevel: 2, maxVersionLevel: 2 });
+  const featureUpdates = [{ feature: 'transaction.version', maxVersionLevel: 2 }];
+  expect(await caller.ask(updateFeatures, 2, { timeoutMs: 1_000, featureUpdates })).toMatchObject({ errorCode: 0 });
 });

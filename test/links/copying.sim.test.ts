@@ -1,9 +1,9 @@
 /** What a mirror makes of the logs that Kafka can have. The source is a mock. */
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BatchField, splitBatches, stampCrc } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { TIME, TOPIC } from './mock-source.ts';
 import { CONFIGS, LINK, MockWorld } from './mock-world.ts';
 

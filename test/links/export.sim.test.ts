@@ -1,9 +1,11 @@
 /** `flotilla link export`, after a failover to the west and a reversal in the east. */
+
 import { expect, test } from 'vitest';
 import { findDiverged, type LinkAccess } from '../../src/admin/links/diverged.ts';
 import { exportDiverged, planExport } from '../../src/admin/links/export.ts';
 import { readBatches, resolveRanges } from '../../src/admin/scans.ts';
 import { Client, type RecordToSend } from '../../src/client/index.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import type { Connect } from '../../src/rpc/types.ts';
 import type { SimWorld } from '../broker/sim-world.ts';
 import { TwoClusters } from './two-clusters.ts';
@@ -158,7 +160,7 @@ async function mortalExport({ east, time, network }: TwoClusters, topic: string,
     };
     return channel;
   };
-  const client = await time.settle(Client.open({ environment, connect }, { bootstrap: east.cluster.bootstrap }), 30_000);
+  const client = await time.settle(Client.open({ crc32c, environment, connect }, { bootstrap: east.cluster.bootstrap }), 30_000);
   let isDone = false;
   void exportAll({ client, environment }, [topic]).then(() => {
     isDone = true;

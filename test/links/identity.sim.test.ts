@@ -1,24 +1,36 @@
 /** A link never takes the topics of another link for its own, and a ring of links gives no cluster a copy of its own topic. */
 import { beforeEach, expect, test, vi } from 'vitest';
 import { QuorumController } from '../../src/controller/controller.ts';
-import { BALANCER_LEVEL, MIGRATION_LEVEL } from '../../src/metadata/feature-levels.ts';
 import type { MetadataRecord } from '../../src/metadata/records.ts';
 import type { SimWorld } from '../broker/sim-world.ts';
 import { fill, findingsOf, kindsOf, LINK, QUICK, ROUND_MS, startClusters } from './follow-world.ts';
 import { discard, move, rehearse, send, topicNames, valuesOf } from './rehearsal-world.ts';
 import type { TwoClusters } from './two-clusters.ts';
 
-/** A mock of earlier releases: the controller decides at their feature level, and may leave a deleted link's name in the topics. */
-const release = { level: BALANCER_LEVEL, keepsNames: false };
+/** A mock of earlier releases: they stored no ids and no ancestors, and some left a deleted link's name in the topics. */
+const release = { storesIds: true, keepsNames: false };
 const { commit } = QuorumController.prototype;
 beforeEach(() => {
-  Object.assign(release, { level: BALANCER_LEVEL, keepsNames: false });
+  Object.assign(release, { storesIds: true, keepsNames: false });
   const spy = vi.spyOn(QuorumController.prototype, 'commit').mockImplementation(function (decide, signal) {
     const isWritten = (record: MetadataRecord) => !release.keepsNames || record.type !== 'topicMirror' || !record.mirror.link.includes(' ');
-    return commit.call(this, (image, ...rest) => decide({ ...image, featureLevel: release.level }, ...rest).filter(isWritten), signal);
+    return commit.call(
+      this,
+      (...input) =>
+        decide(...input)
+          .filter(isWritten)
+          .map(asStored),
+      signal,
+    );
   });
   return () => spy.mockRestore();
 });
+
+function asStored(record: MetadataRecord): MetadataRecord {
+  if (release.storesIds) return record;
+  if (record.type === 'setLink') return { ...record, link: { ...record.link, identity: undefined } };
+  return record.type === 'topicMirror' ? { ...record, mirror: { ...record.mirror, ancestors: undefined } } : record;
+}
 
 async function asEarlierRelease(work: () => Promise<unknown>): Promise<void> {
   release.keepsNames = true;
@@ -27,18 +39,17 @@ async function asEarlierRelease(work: () => Promise<unknown>): Promise<void> {
 }
 
 async function upgrade({ worlds, time }: TwoClusters): Promise<void> {
-  release.level = BALANCER_LEVEL;
+  release.storesIds = true;
   for (const world of worlds) await world.restartAll();
   await time.run(2 * ROUND_MS);
 }
 
 test.each([
-  ['at the newest level', BALANCER_LEVEL, false, false],
-  ['without ids', MIGRATION_LEVEL, false, false],
-  ['if an earlier release has deleted the first', MIGRATION_LEVEL, true, false],
-  ['if an earlier release has deleted the first, after an upgrade', MIGRATION_LEVEL, true, true],
-])('a second link of the same name refuses, and its advice works: %s', async (_, level, isDeletedEarlier, isUpgraded) => {
-  release.level = level;
+  ['with ids', true, false],
+  ['if an earlier release has created the first', false, false],
+  ['if an earlier release has deleted the first', false, true],
+])('a second link of the same name refuses, and its advice works: %s', async (_, storesIds, isDeletedEarlier) => {
+  release.storesIds = storesIds;
   await using clusters = await startClusters();
   const { east, west } = clusters;
   const { links } = west.client.admin;
@@ -46,7 +57,7 @@ test.each([
   const first = await clusters.settle(links.describe(LINK));
   const remove = () => clusters.settle(links.delete(LINK));
   await (isDeletedEarlier ? asEarlierRelease(remove) : remove());
-  if (isUpgraded) await upgrade(clusters);
+  if (!storesIds) await upgrade(clusters);
   await west.refused(discard(clusters), 'INVALID_REQUEST', /was deleted.*create the link again/);
 
   const advice = /was deleted has promoted these topics.*flotilla link discard move/;
@@ -56,7 +67,8 @@ test.each([
   await west.refused(links.promote(LINK), 'INVALID_REQUEST', advice);
   const second = await clusters.settle(links.describe(LINK));
   expect(second.topics).toEqual([]);
-  expect(second.id !== undefined && second.id !== first.id).toBe(level === BALANCER_LEVEL || isUpgraded);
+  expect(second.id).toBeDefined();
+  expect(second.id).not.toBe(first.id);
 
   await west.refused(discard(clusters), 'INVALID_REQUEST', /their link was deleted, as after a real move.*--max-records 1/);
   await clusters.settle(discard(clusters, { maxRecords: 1 }));
@@ -65,7 +77,7 @@ test.each([
 });
 
 test("a link that an earlier release has given a rehearsal's topics is not promoted", async () => {
-  release.level = MIGRATION_LEVEL;
+  release.storesIds = false;
   await using clusters = await startClusters();
   const { west } = clusters;
   const { links } = west.client.admin;
@@ -152,7 +164,7 @@ test('in a ring of four with prefixes, each cluster gets one copy of the topics 
 });
 
 test('mirrors of an earlier release learn their ancestors, and a topic that has moved away for good can come back', async () => {
-  release.level = MIGRATION_LEVEL;
+  release.storesIds = false;
   await using clusters = await startClusters();
   const { east: a, west: b } = clusters;
   const c = await clusters.add('north');

@@ -1,9 +1,9 @@
 /** The conversion of Kafka's older formats. test/interop/links/old-history.long.test.ts checks it against a real Kafka. */
 import { expect, test } from 'vitest';
 import { parseSourceBatches, UncopyableError } from '../../src/broker/links/mirrors/batches.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { decodeBatch } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { LEGACY_CODECS, LOG_APPEND_TIME, legacyMessage, legacyWrapper } from './legacy-messages.ts';
 
 const rules = { crc32c, compression: new CompressionTable(LEGACY_CODECS), largestBatchBytes: 2_000 };

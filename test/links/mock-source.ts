@@ -14,11 +14,11 @@ import type {
   SourcePartition,
 } from '../../src/broker/links/mirrors/source.ts';
 import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BatchField, emptyBatch, readBatchHeader, stampBatch, stampCrc, stampProducer } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { cleanBatch } from '../../src/record/clean.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { MarkerBuilder, type TransactionOutcome } from '../../src/record/marker.ts';
 import { VarintReader, varlongSize, writeVarint, writeVarlong } from '../../src/record/varint.ts';
 import type { Acl } from '../../src/security/acl.ts';

@@ -1,8 +1,8 @@
 /** A producer that reaches the new cluster without a restart never has a record acknowledged and dropped. */
 import { expect, test } from 'vitest';
 import { Appends } from '../../src/broker/operations/produce/append.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { call } from '../broker/operations/one-of-three.ts';
 import type { SimWorld } from '../broker/sim-world.ts';
 import { LINK, QUICK, ROUND_MS, startClusters } from './follow-world.ts';

@@ -6,13 +6,12 @@ import { findDiverged } from '../../src/admin/links/diverged.ts';
 import { exportDiverged } from '../../src/admin/links/export.ts';
 import { aclsOf } from '../../src/cli/access/acl-words.ts';
 import { applicationIn, CATALOG_TOPIC } from '../../src/contracts/sql-state.ts';
-import { BALANCER_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { untilQueries } from '../../src/sql/cluster/presence.ts';
 import { type SimWorld, textOf } from '../broker/sim-world.ts';
 import { variants } from '../variants.ts';
 import { eventually } from './applications.ts';
 import { committedRecords } from './chaos/logs.ts';
-import { findingsOf, guarded, kindsOf, LINK, operationsOf, QUICK, ROUND_MS, startClusters } from './follow-world.ts';
+import { findingsOf, guarded, kindsOf, LINK, QUICK, ROUND_MS, startClusters } from './follow-world.ts';
 import { type QuerySite, SCRIPT, startSites } from './query-sites.ts';
 
 const { signal } = new AbortController();
@@ -199,19 +198,6 @@ test('a promotion of only some topics names the queries that it splits, and thos
   expect(west.complaints).toEqual([]);
 });
 
-test('queries do not follow into a cluster whose upgrade is not finished', async () => {
-  await using clusters = await startClusters();
-  using sites = await startSites(clusters);
-  const { east, west } = sites;
-  Object.assign((await operationsOf(west.world)).broker.metadata.image, { featureLevel: BALANCER_LEVEL - 1 });
-  await east.run(SCRIPT);
-  await clusters.link(LINK, QUICK);
-  await clusters.time.run(2 * ROUND_MS);
-  expect(await adviceOf(west.world)).toContain("Finish this cluster's upgrade");
-  await west.world.settle(west.links.promote(LINK));
-  expect(await west.states()).toEqual({});
-});
-
 test("a link's user without rights on SQL's topics gets advice that works", async () => {
   await using clusters = await startClusters({ east: guarded() });
   using sites = await startSites(clusters);
@@ -288,8 +274,8 @@ test('owners have only the rights of their users here, whatever the copied catal
   const adopted = await storedCatalogOf(west.world);
   const { topicId, promotedAtMs } = await west.world.settle(west.world.client.admin.describeTopic(CATALOG_TOPIC));
   expect(adopted.get('adoption')).toEqual({ version: 1, promotion: `${topicId}/${promotedAtMs}` });
-  expect(adopted.get('query/CSAS_CAROL_4').query).toMatchObject({ isOwnerRemoved: true, stampedOwner: { stamp: '{"after":-1}' } });
-  expect(adopted.get('query/CSAS_DAVE_5').query.stampedOwner.stamp).toBe('{"after":0,"claim":"newest"}');
+  expect(adopted.get('query/CSAS_CAROL_4').query).toMatchObject({ isOwnerRemoved: true, owner: { stamp: '{"after":-1}' } });
+  expect(adopted.get('query/CSAS_DAVE_5').query.owner.stamp).toBe('{"after":0,"claim":"newest"}');
   const health = await healthOf(west.world);
   expect(Object.fromEntries(health.map(({ name, state }) => [name, state]))).toEqual({
     [COUNT]: 'running',

@@ -132,22 +132,22 @@ describe('metadata records', () => {
 });
 
 describe('checkpoint', () => {
-  test('has the expected encoding', () => {
+  test('of format 1 is read', () => {
     const { image } = applyRecords(emptyImage, 3, [
       { type: 'featureLevel', level: 1 },
       formed[1]!,
       brokerRecord(1),
       { ...topicRecord(emptyImage, 1, [[0]]), firstReplicaId: 4 } as MetadataRecord,
     ]);
-    expect(hex(encodeImage(image))).toBe(
+    const stored =
       `010301${uuid(0xc1)}0105010101${d(1)}0100010865787465726e616c0a686f7374313a393039320a686f7374313a3931393200` +
-        `01${uuid(1)}07746f7069632d31010c726574656e74696f6e2e6d73013101` +
-        `01${d(1)}0100000001` +
-        '0400',
-    );
+      `01${uuid(1)}07746f7069632d31010c726574656e74696f6e2e6d73013101` +
+      `01${d(1)}0100000001` +
+      '0400';
+    expect(encodeImage(decodeImage(Uint8Array.fromHex(stored)))).toEqual(encodeImage(image));
   });
 
-  test('with broker states, settings and controllers has the expected encoding', () => {
+  test('of format 3, with broker states, settings and controllers, is read', () => {
     const { image } = applyRecords(emptyImage, 3, [
       { type: 'featureLevel', level: 3 },
       brokerRecord(1),
@@ -163,11 +163,12 @@ describe('checkpoint', () => {
     ]);
     const broker = `0100010865787465726e616c0a686f7374313a393039320a686f7374313a39313932`;
     const quorum = `01020101${d(1)}0202${d(2)}010101${d(1)}00010103ac0205800264c801`;
-    expect(hex(encodeImage(image))).toBe(`03030003c801010101${d(1)}${broker}000101020001016b01770101016b017601${d(2)}00${quorum}`);
+    const stored = `03030003c801010101${d(1)}${broker}000101020001016b01770101016b017601${d(2)}00${quorum}`;
+    expect(encodeImage(decodeImage(Uint8Array.fromHex(stored)))).toEqual(encodeImage(image));
     expect(decodeImage(encodeImage(image))).toMatchObject({ controllers: image.controllers, recovery });
   });
 
-  test.each([1, 2, 3, 4])('of any history at feature level %i decodes to the same image', async (level) => {
+  test.each([3, 9, 17, 18])('of any history at feature level %i decodes to the same image', async (level) => {
     await fc.assert(
       fc.property(historyAt(level), (log) => {
         const image = imagesOf(log).at(-1)!;
@@ -195,7 +196,8 @@ describe('checkpoint', () => {
   test('with a replica on an unlisted disk is refused', () => {
     const records = [{ type: 'featureLevel', level: 1 } as const, formed[1]!, topicRecord({ ...emptyImage, nextReplicaId: 4 }, 1, [[0]])];
     const bytes = encodeImage(applyRecords(emptyImage, 1, records).image);
-    bytes[bytes.length - 1] = 1;
+    // The partition has no leader, and one replica with the id 4 on the disk 0.
+    bytes[Buffer.from(bytes).lastIndexOf(Uint8Array.of(0, 0, 0, 1, 4, 0)) + 5] = 1;
     expect(() => decodeImage(bytes)).toThrow(/not listed/);
   });
 
@@ -203,6 +205,6 @@ describe('checkpoint', () => {
     expect(() => decodeImage(new Uint8Array([99]))).toThrow(/Upgrade the broker/);
     const bytes = encodeImage(applyRecords(emptyImage, 1, formed).image);
     for (let length = 0; length < bytes.length; length++) expect(() => decodeImage(bytes.subarray(0, length))).toThrow();
-    expect(() => decodeImage(Uint8Array.from([...bytes, 0]))).toThrow(/after the end/);
+    expect(() => decodeImage(Uint8Array.from([...bytes, 0, 0]))).toThrow(/after the end/);
   });
 });

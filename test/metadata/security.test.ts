@@ -46,10 +46,6 @@ test('a checkpoint remembers that there were users when none is left', () => {
   expect([security.users.size, security.hadUsers]).toEqual([0, true]);
 });
 
-test("below feature level 5, a checkpoint uses the previous release's format", () => {
-  expect([4, 5].map((featureLevel) => encodeImage({ ...imageAfter([]), featureLevel })[0])).toEqual([3, 4]);
-});
-
 test('damaged bytes are read or refused, and never crash the reader', async () => {
   const bytes = encodeRecords(securityCodec, securityRecords);
   await fc.assert(

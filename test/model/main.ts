@@ -1,10 +1,10 @@
 /**
  * The command line of the model checker. See README.md.
  *
- *   npx node test/model/main.ts                               each world of worlds.ts for ten seconds
- *   npx node test/model/main.ts --world crash --minutes 30    one world, for longer
- *   npx node test/model/main.ts --world crash --terms 3       with other bounds
- *   npx node test/model/main.ts --world crash --replay FILE   replay a counterexample and print the state after each line
+ *   node test/model/main.ts                               each world of worlds.ts for ten seconds
+ *   node test/model/main.ts --world crash --minutes 30    one world, for longer
+ *   node test/model/main.ts --world crash --terms 3       with other bounds
+ *   node test/model/main.ts --world crash --replay FILE   replay a counterexample and print the state after each line
  */
 import './open-core.ts';
 import { readFileSync } from 'node:fs';
@@ -75,7 +75,7 @@ function report(name: string, world: World, { depth, states, complete, violation
   console.log(`${name}: ${states} states in ${seconds.toFixed(1)} s, ${((states / seconds) * 60).toFixed(0)} a minute, ${end}; ${runs}`);
   if (violation === undefined) return;
   console.log(`# BROKEN at action ${violation.script.length}: ${violation.what}`);
-  console.log(`# replay: npx node test/model/main.ts --world ${name} --replay FILE\n${violation.script.join('\n')}`);
+  console.log(`# replay: node test/model/main.ts --world ${name} --replay FILE\n${violation.script.join('\n')}`);
   process.exitCode = 1;
 }
 

@@ -1,4 +1,4 @@
-/** `npx node test/mutants/main.ts` plants bugs in a copy of the sources, one at a time, and reports which test finds each. See USAGE. */
+/** `node test/mutants/main.ts` plants bugs in a copy of the sources, one at a time, and reports which test finds each. See USAGE. */
 import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { type Bounds, compile, endAll, type Hunt, type HunterName, hunt, type Simulator } from './hunters.ts';
@@ -6,13 +6,13 @@ import { type Mutant, readMutants } from './mutant.ts';
 import { killOf, type Result, readResults, writeResults } from './results.ts';
 import { Tree, treeHash } from './tree.ts';
 
-const USAGE = `npx node test/mutants/main.ts: plants known bugs one at a time, and reports which test or simulation finds each
+const USAGE = `node test/mutants/main.ts: plants known bugs one at a time, and reports which test or simulation finds each
 
-  npx node test/mutants/main.ts                      run all mutants, each until its first kill
-  npx node test/mutants/main.ts --only B05,B09-two   run the mutants whose names begin with these prefixes
-  npx node test/mutants/main.ts --each               run every hunter, even after a kill
-  npx node test/mutants/main.ts --resume             skip the mutants already killed with the current sources and tests
-  npx node test/mutants/main.ts --list               list the mutants
+  node test/mutants/main.ts                      run all mutants, each until its first kill
+  node test/mutants/main.ts --only B05,B09-two   run the mutants whose names begin with these prefixes
+  node test/mutants/main.ts --each               run every hunter, even after a kill
+  node test/mutants/main.ts --resume             skip the mutants already killed with the current sources and tests
+  node test/mutants/main.ts --list               list the mutants
 
   --hunters a,b  use only these of tests, core, broker, transactions and jepsen. jepsen uses real brokers and runs only
                  if named here, for the mutants whose patch asks for it. A run with jepsen saves no results
@@ -59,7 +59,7 @@ function parsed() {
   try {
     return parseArgs({ options: OPTIONS }).values;
   } catch (error) {
-    console.error(`${error instanceof Error ? error.message : error}\nRun npx node test/mutants/main.ts --help to see the options.`);
+    console.error(`${error instanceof Error ? error.message : error}\nRun node test/mutants/main.ts --help to see the options.`);
     process.exit(2);
   }
 }
@@ -69,7 +69,7 @@ function chosen(): readonly Mutant[] {
   const mutants = readMutants().filter(({ name }) => wanted === undefined || wanted.some((part) => name.startsWith(part)));
   const nobody = wanted?.filter((part) => !mutants.some(({ name }) => name.startsWith(part))) ?? [];
   if (nobody.length > 0) {
-    console.error(`No mutant matches ${nobody.join(', ')}. Run npx node test/mutants/main.ts --list to see the names.`);
+    console.error(`No mutant matches ${nobody.join(', ')}. Run node test/mutants/main.ts --list to see the names.`);
     process.exit(2);
   }
   if (!values.resume) return mutants;

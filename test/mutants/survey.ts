@@ -1,11 +1,11 @@
-/** `npx node test/mutants/survey.ts` checks whether the tests notice bugs written by someone who has not read the tests. See USAGE. */
+/** `node test/mutants/survey.ts` checks whether the tests notice bugs written by someone who has not read the tests. See USAGE. */
 import { parseArgs } from 'node:util';
 import { testsBelow, testsOf } from './generated/choice.ts';
 import { compile, endAll, type Hunt, hunt } from './hunters.ts';
 import { type Mutant, readMutants } from './mutant.ts';
 import { Tree } from './tree.ts';
 
-const USAGE = `npx node test/mutants/survey.ts FOLDER: plants the bugs in FOLDER one at a time, and reports whether any test notices each
+const USAGE = `node test/mutants/survey.ts FOLDER: plants the bugs in FOLDER one at a time, and reports whether any test notices each
 
   --only a,b     plant only the bugs whose names begin with these prefixes
   --quick        run only the tests of the patched file's folder

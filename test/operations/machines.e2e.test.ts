@@ -62,7 +62,7 @@ test('a single machine keeps one replica of the offsets, and health warns if con
   await world.cluster.time.run(2_000);
   const { findings } = await world.settle(admin.clusterHealth());
   expect(findings.filter(({ severity }) => severity !== 'notice')).toMatchObject([
-    { kind: 'controllers-on-one-machine', mend: 'Run `flotilla controller add 4 --wait`, then `flotilla controller remove 2`.' },
+    { kind: 'controllers-on-one-machine', remedy: 'Run `flotilla controller add 4 --wait`, then `flotilla controller remove 2`.' },
   ]);
   await world.settle(admin.changeControllers({ add: [4] }));
   await world.settle(admin.changeControllers({ remove: [2] }));

@@ -35,7 +35,7 @@ describe('four broker processes', () => {
   const partitionsOf = async (topic: string) =>
     JSON.parse((await flotilla(['topic', 'describe', topic, '--json'])).out).partitions as { replicas: number[]; leader: number }[];
   const status = async () =>
-    JSON.parse((await flotilla(['reassign', 'status', '--json'])).out) as { partition: number; newcomers: { brokerId: number }[] }[];
+    JSON.parse((await flotilla(['reassign', 'status', '--json'])).out) as { partition: number; addingReplicas: { brokerId: number }[] }[];
 
   beforeAll(async () => {
     // A broker that is paused for a while must not be considered dead.
@@ -84,7 +84,7 @@ describe('four broker processes', () => {
     process.kill(newcomer.pid!, 'SIGSTOP');
     try {
       expect(await flotilla(['reassign', 'apply', file])).toMatchObject({ code: 0, err: expect.stringContaining('Moving 1 partition') });
-      await until(async () => (await status()).some(({ newcomers }) => newcomers.some(({ brokerId }) => brokerId === absent)));
+      await until(async () => (await status()).some(({ addingReplicas }) => addingReplicas.some(({ brokerId }) => brokerId === absent)));
       const other = directory.join('other.json');
       writeFileSync(other, JSON.stringify({ version: 1, partitions: [{ topic: 'moves', partition: 0, replicas: [absent] }] }));
       expect(await flotilla(['reassign', 'apply', other])).toMatchObject({

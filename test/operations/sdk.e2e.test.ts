@@ -1,7 +1,6 @@
 /** Tests the SDK against three broker processes, with real gRPC, real codecs and a real clock. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Client, type Consumer, type ConsumerRecord, connect, OffsetOutOfRangeError } from '../../src/client/index.ts';
-import { nativeCompressions } from '../../src/platform/compression/native.ts';
 import type { CompressionName } from '../../src/record/types.ts';
 import { DevCluster } from '../dev-cluster.ts';
 import { run, until } from '../processes.ts';
@@ -12,7 +11,7 @@ let topics = 0;
 
 beforeAll(async () => {
   cluster = await DevCluster.start();
-  client = await connect({ bootstrap: cluster.bootstrap, codecs: nativeCompressions });
+  client = await connect({ bootstrap: cluster.bootstrap });
 });
 
 afterAll(async () => {

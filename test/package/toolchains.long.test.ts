@@ -80,7 +80,6 @@ describe.each([client, whole])('$name', ({ name, sdk, archive, project }) => {
   });
 
   test('import and require give the same classes', () => {
-    // Only the larger project has the libraries of lz4 and snappy.
     expect(run(whole.project, 'node', '--no-experimental-require-module', 'forms.mjs', name)).toMatch(/^forms: [1-9]/);
   });
 
@@ -113,7 +112,7 @@ describe.each([client, whole])('$name', ({ name, sdk, archive, project }) => {
   test('the SDK and its schemas run from one file of esbuild, with the optional packages that were installed', () => {
     const folder = bundled(project, 'sdk.mjs', '--platform=node');
     if (name === client.name) expect(run(folder, 'node', 'main.js', ...brokerAndName())).toBe('sdk: 1,2,3\n');
-    else expect(run(folder, 'node', 'main.js', ...brokerAndName(), 'optional')).toBe('sdk: 1,2,3,4,5\n');
+    else expect(run(folder, 'node', 'main.js', ...brokerAndName(), 'optional')).toBe('sdk: 1,2,3,4\n');
   });
 
   test('a bundle for web pages has one copy of the SDK', () => {
@@ -165,8 +164,8 @@ test('the NestJS module works with NestJS 11 and TypeScript 5, and refuses NestJ
   for (const module of ['preserve', 'node16', 'nodenext', 'commonjs']) {
     run(project.path, ...EMITTING_TSC, '--experimentalDecorators', '--emitDecoratorMetadata', '--module', module, 'main.ts');
   }
-  await checkLifecycle({ project, node: process.execPath, cluster, prefix: 'nest-11' });
-  await checkFailedRun({ project, node: process.execPath, cluster, prefix: 'nest-11-failure' });
+  await checkLifecycle({ project, cluster, prefix: 'nest-11' });
+  await checkFailedRun({ project, cluster, prefix: 'nest-11-failure' });
 
   rmSync(project.join('node_modules'), { recursive: true });
   install('10.4.22');

@@ -116,13 +116,13 @@ describe('logging of unknown protocols', () => {
     const unknownProtocols = new UnknownProtocolLog(log, 'MIXED');
     for (let at = 0; at < 1_000; at++) unknownProtocols.rejected(Buffer.from(`scan ${at}`), `10.0.0.1:${at}`);
     unknownProtocols.rejected(Buffer.of(0x16, 3, 1), '10.0.0.2:1');
-    expect(log.lines.map(([, fields]) => [fields?.from, fields?.seems, fields?.unsaid])).toEqual([
+    expect(log.lines.map(([, fields]) => [fields?.from, fields?.seems, fields?.suppressed])).toEqual([
       ['10.0.0.1:0', 'another protocol', undefined],
       ['10.0.0.2:1', 'TLS', undefined],
     ]);
     vi.advanceTimersByTime(60_000);
     unknownProtocols.rejected(Buffer.from('scan'), '10.0.0.3:1');
-    expect(log.lines.at(-1)?.[1]).toMatchObject({ from: '10.0.0.3:1', unsaid: 999 });
+    expect(log.lines.at(-1)?.[1]).toMatchObject({ from: '10.0.0.3:1', suppressed: 999 });
   });
 
   it('guesses a kind for very short inputs too', () => {

@@ -1,7 +1,6 @@
 /** A job that crashes its worker takes no others with it. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
-import { BALANCER_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { batchWorker, expectOnlyCrashesDie, kafkaWorker, mortalClient, runningWorker } from './crashing-workers.ts';
 import { expectSameReplicas } from './same-replicas.ts';
 import { jobs, leaderOf, name, scenario, workerOf } from './worker-scenario.ts';
@@ -141,29 +140,6 @@ scenario(
     await delay(60_000);
     const letter = { deliveries: 6, reason: 'The lock expired. An earlier error: No.', stack: 'at handler' };
     expect(await client.admin.queues.deadLetters(name)).toMatchObject([letter]);
-  },
-  ONE_BROKER,
-);
-
-scenario(
-  'below feature level 17 a queue stores neither suspects nor stacks',
-  async ({ cluster, client, send, worker, configure }) => {
-    await configure({ 'share.delivery.count.limit': '2' });
-    await send('a', 'b');
-    const { metadata, partitions } = (await cluster.world.machines[0]!.operations!).broker;
-    Object.assign(metadata.image, { featureLevel: BALANCER_LEVEL - 1 });
-    const first = worker();
-    const [job] = await first.receive();
-    await first.acknowledge(job!.lock, { type: 'release', reason: 'No.', stack: 'at handler' });
-    await first.detach();
-    await delay(40_000);
-    const state = partitions.find(partitions.topicIdOf('jobs'), 0).state.queues!.groups.get(name.group)!;
-    expect([state.open.size, state.suspects.size, state.openStacks.size]).toEqual([2, 0, 0]);
-    const second = worker();
-    await second.receive();
-    await second.detach();
-    await delay(40_000);
-    expect(await client.admin.queues.describe(name)).toMatchObject({ dead: 2 });
   },
   ONE_BROKER,
 );

@@ -2,14 +2,13 @@ import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { ISOLATION, isolationEpochOf, removeIsolation, storeIsolation } from '../../src/broker/queues/operations/isolation.ts';
-import { JOBS_LEVEL } from '../../src/metadata/feature-levels.ts';
 
 type Settings = Record<string, string>;
 const { signal } = new AbortController();
 
 /** A mock of the controller. A removal reaches it only after `deliverRemoval`. */
 function mockController() {
-  const image = { index: 1, featureLevel: JOBS_LEVEL, groupConfigs: new Map<string, Map<string, string>>() };
+  const image = { index: 1, groupConfigs: new Map<string, Map<string, string>>() };
   const removal = Promise.withResolvers<void>();
   const stored = () => Object.fromEntries(image.groupConfigs.get('g') ?? []);
   const operate = async ({ before, configs }: { before: Settings; configs: Settings }) => {

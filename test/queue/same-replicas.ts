@@ -2,7 +2,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { TestCluster } from 'flotilla/testing';
 import { expect } from 'vitest';
-import { hex } from '../../src/base/bytes.ts';
 import { joinSnapshot } from '../../src/queue/snapshot.ts';
 
 /** Waits until every broker has the partition at the same entry. */
@@ -13,7 +12,7 @@ export async function expectSameReplicas({ world }: TestCluster, topic: string, 
     const all = brokers.flatMap(({ broker }) => [...broker.partitions.all()]);
     const replicas = all.filter((each) => each.topic === topic && each.partition === partition && each.state.queues !== undefined);
     if (replicas.length < brokers.length || new Set(replicas.map(({ log }) => log.lastIndex)).size > 1) continue;
-    const states = replicas.map(({ state }) => hex(joinSnapshot(new Uint8Array(0), state.queues)));
+    const states = replicas.map(({ state }) => joinSnapshot(new Uint8Array(0), state.queues).toHex());
     expect(states).toEqual(states.map(() => states[0]));
     return;
   }

@@ -111,7 +111,7 @@ test("a trim at any point among a leader's changes breaks no invariant", () => {
   }
 });
 
-test('a partition without queues stores what older releases store', () => {
+test('a partition without queues stores only its producers', () => {
   expect(joinSnapshot(PRODUCERS, new PartitionQueues())).toBe(PRODUCERS);
   expect(splitSnapshot(PRODUCERS)).toEqual({ producers: PRODUCERS, queues: undefined });
 });

@@ -1,5 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import {
   baseSequenceOf,
   batchSize,
@@ -14,7 +15,6 @@ import {
   storedCrc,
   validateBatch,
 } from '../../src/record/batch.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { buildBatch, forged, MAX_BYTES, sampleBatch } from './fixtures.ts';
 
 /** Reads each field according to the table in Kafka's protocol guide. */

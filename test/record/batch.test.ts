@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import {
   batchSize,
   decodeBatch,
@@ -15,7 +15,6 @@ import {
   validateBatch,
 } from '../../src/record/batch.ts';
 import { BatchBuilder, recordSizeBound } from '../../src/record/builder.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { buildBatch, compression, forged, MAX_BYTES, plainRecord, sampleBatch, text } from './fixtures.ts';
 
 const limits = { maxBytes: MAX_BYTES, crc32c };
@@ -59,7 +58,7 @@ describe('a batch built and read', () => {
         (records, name) => {
           const codec = name === 'none' ? undefined : compression.get(name as 'gzip');
           const batch = buildBatch(records, { compression: codec });
-          const header = validateBatch(batch, { maxBytes: MAX_BYTES, crc32c: nativeCrc32c });
+          const header = validateBatch(batch, { maxBytes: MAX_BYTES, crc32c });
           expect(header.compression).toBe(name);
           expect(header.recordCount).toBe(records.length);
           expect(header.maxTimestamp).toBe(Math.max(...records.map(({ timestamp }) => timestamp)));
@@ -112,7 +111,7 @@ describe('a batch built and read', () => {
     ].join('');
     const hex = Buffer.from(batch).toString('hex');
     expect(`${hex.slice(0, 34)}cccccccc${hex.slice(42)}`).toBe(expected.replaceAll(' ', ''));
-    expect(storedCrc(batch)).toBe(nativeCrc32c(batch.subarray(21)));
+    expect(storedCrc(batch)).toBe(crc32c(batch.subarray(21)));
   });
 
   test('returns values as views if it is not compressed', () => {
@@ -150,7 +149,7 @@ describe('stamping', () => {
 
   test('log append time replaces the time of every record', () => {
     const batch = sampleBatch();
-    stampLogAppendTime(batch, 1_800_000_000_000, nativeCrc32c);
+    stampLogAppendTime(batch, 1_800_000_000_000, crc32c);
     expect(validateBatch(batch, limits)).toMatchObject({ timestampType: 'LogAppendTime', maxTimestamp: 1_800_000_000_000 });
     expect(decodeBatch(batch, decoding).map(({ timestamp }) => timestamp)).toEqual(Array(3).fill(1_800_000_000_000));
   });
@@ -262,10 +261,10 @@ describe('decompression', () => {
     expect(decodeBatch(batch, { ...decoding, maxBytes: 9 * 1024 * 1024 })[0]?.value).toHaveLength(bomb.length);
   });
 
-  test('a missing codec is named with its package', () => {
+  test('a missing codec is named', () => {
     const batch = sampleBatch({ compression: compression.get('lz4') });
     const none = new (compression.constructor as new () => typeof compression)();
-    expect(() => decodeBatch(batch, { ...decoding, compression: none })).toThrow(/npm install lz4-napi/);
+    expect(() => decodeBatch(batch, { ...decoding, compression: none })).toThrow(/compression type "lz4"/);
   });
 });
 

@@ -1,16 +1,15 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
-import { nativeCompressions } from '../../src/platform/compression/native.ts';
+import { allCompressions } from '../../src/platform/compression/all.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { decodeBatch, readBatchHeader, stampBatch, stampLogAppendTime, storedCrc } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { cleanBatch } from '../../src/record/clean.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import type { Compression } from '../../src/record/types.ts';
 
-const codecs: readonly (Compression | undefined)[] = [undefined, ...nodeCompressions, ...nativeCompressions];
-const options = { compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]), maxBytes: 1 << 20, crc32c };
+const codecs: readonly (Compression | undefined)[] = [undefined, ...allCompressions];
+const options = { compression: new CompressionTable(allCompressions), maxBytes: 1 << 20, crc32c };
 
 const bytes = fc.option(fc.uint8Array({ maxLength: 30 }), { nil: null });
 const record = fc.record({

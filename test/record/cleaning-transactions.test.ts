@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concat } from '../../src/base/bytes.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { AbortedRanges, packAborted } from '../../src/record/aborted-ranges.ts';
 import { readBatchHeader, splitBatches } from '../../src/record/batch.ts';
 import { BatchCleaner } from '../../src/record/cleaning.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { anyStep, readCommitted, type Step, TransactionalLog } from './transactional-log.ts';
 
 const steps = fc.array(anyStep, { minLength: 5, maxLength: 30, size: 'max' });

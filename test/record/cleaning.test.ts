@@ -2,16 +2,16 @@ import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concat } from '../../src/base/bytes.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
-import { nativeCompressions } from '../../src/platform/compression/native.ts';
+import { allCompressions } from '../../src/platform/compression/all.ts';
+import { lz4Compression } from '../../src/platform/compression/lz4.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BatchAttribute, decodeBatch, readBatchHeader, splitBatches, stampBatch } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { BatchCleaner, inlineCompute } from '../../src/record/cleaning.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import type { Compression, Record } from '../../src/record/types.ts';
 
-const all = [...nodeCompressions, ...nativeCompressions];
+const all = allCompressions;
 const codecs = { compression: new CompressionTable(all), crc32c };
 const text = new TextEncoder();
 
@@ -111,7 +111,7 @@ describe('cleaning', () => {
   });
 
   it('keeps and counts batches for which it has no codec', () => {
-    const [codec] = nativeCompressions;
+    const codec = lz4Compression;
     const batch = batchOf([{ key: 'a', value: 'old' }], 3, codec);
     const poor = { compression: new CompressionTable(), crc32c };
     const cleaning = new BatchCleaner(poor, { mapBytes: 1_000, tombstoneFloor: 0 });
@@ -145,7 +145,7 @@ describe('cleaning', () => {
   });
 
   it('counts unreadable batches in a run that overflows the map, and still uses the keys noted so far', () => {
-    const [codec] = nativeCompressions;
+    const codec = lz4Compression;
     const cleaning = new BatchCleaner({ compression: new CompressionTable(), crc32c }, { mapBytes: 3 * 24, tombstoneFloor: 0 });
     const writes = ['a', 'b', 'c', 'a'].map((key) => ({ key, value: 'new' }));
     expect(cleaning.note(concat([batchOf(writes, 0, codec), batchOf(writes, 10)]))).toEqual({ full: true, unreadable: 1 });

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { nativeCrc32c } from '../../src/platform/crc32c.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
+import { brokerCrc32c } from '../../src/platform/crc32.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { murmur2, partitionForKey } from '../../src/record/partitioner.ts';
 import { text } from './fixtures.ts';
 
@@ -17,18 +17,18 @@ describe('crc32c', () => {
     ['nothing', new Uint8Array(), 0],
   ])('%s', (_name, bytes, sum) => {
     expect(crc32c(bytes)).toBe(sum);
-    expect(nativeCrc32c(bytes)).toBe(sum);
+    expect(brokerCrc32c(bytes)).toBe(sum);
   });
 
-  test('matches the native implementation, in one call or incrementally, at any alignment', async () => {
+  test('zlib and the package agree, in one call or incrementally, at any alignment', async () => {
     await fc.assert(
-      fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(200), fc.nat(20), (bytes, cut, skip) => {
+      fc.property(fc.uint8Array({ maxLength: 3000, size: 'max' }), fc.nat(3000), fc.nat(20), (bytes, cut, skip) => {
         const view = bytes.subarray(Math.min(skip, bytes.length));
-        expect(crc32c(view)).toBe(nativeCrc32c(view));
+        expect(crc32c(view)).toBe(brokerCrc32c(view));
         const head = view.subarray(0, cut);
         const tail = view.subarray(cut);
         expect(crc32c(tail, crc32c(head))).toBe(crc32c(view));
-        expect(nativeCrc32c(tail, nativeCrc32c(head))).toBe(crc32c(view));
+        expect(brokerCrc32c(tail, brokerCrc32c(head))).toBe(crc32c(view));
       }),
     );
   });

@@ -1,9 +1,9 @@
 /** Builds small batches that expand to very many records or headers. */
 import { zstdCompressSync } from 'node:zlib';
 import { brokerCompressions } from '../../src/platform/compression/reused/codecs.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BatchField, emptyBatch, stampCrc } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { CompressionCodec } from '../../src/record/types.ts';
 import { writeVarint } from '../../src/record/varint.ts';
 

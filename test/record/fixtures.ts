@@ -1,12 +1,11 @@
 import * as fc from 'fast-check';
-import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
-import { nativeCompressions } from '../../src/platform/compression/native.ts';
+import { allCompressions } from '../../src/platform/compression/all.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BatchBuilder, type BatchBuilderOptions } from '../../src/record/builder.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import type { RecordHeader } from '../../src/record/types.ts';
 
-export const compression = new CompressionTable([...nodeCompressions, ...nativeCompressions]);
+export const compression = new CompressionTable(allCompressions);
 export const MAX_BYTES = 1024 * 1024;
 
 export interface PlainRecord {

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { hex } from '../../src/base/bytes.ts';
-import { nativeCrc32c as crc32c } from '../../src/platform/crc32c.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { BATCH_HEADER_BYTES } from '../../src/record/batch.ts';
 import { hasEnded, MARKER_BYTES, MarkerBuilder, nextSerial, readMarker } from '../../src/record/marker.ts';
 
@@ -14,7 +13,7 @@ describe('a marker', () => {
     const marker = { producerId: 2 ** 40 + 7, epoch: 32_767, serial: 0x01020304, outcome };
     const batch = new MarkerBuilder(crc32c).build(marker, 1_000);
     expect(batch.length).toBe(MARKER_BYTES);
-    expect(hex(batch.subarray(BATCH_HEADER_BYTES))).toBe(record);
+    expect(batch.subarray(BATCH_HEADER_BYTES).toHex()).toBe(record);
     expect(readMarker(batch)).toEqual(marker);
     expect(() => readMarker(batch.subarray(0, BATCH_HEADER_BYTES))).toThrow('not the marker');
   });

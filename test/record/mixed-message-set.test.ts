@@ -1,16 +1,15 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crc32 } from '../../src/base/crc32.ts';
-import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
-import { nativeCompressions } from '../../src/platform/compression/native.ts';
+import { allCompressions } from '../../src/platform/compression/all.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { decodeBatch } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { batchOfMessageSet } from '../../src/record/message-set.ts';
 import type { CompressionName } from '../../src/record/types.ts';
 import { messageSet } from './old-messages.ts';
 
-const compression = new CompressionTable([...nodeCompressions, ...nativeCompressions]);
+const compression = new CompressionTable(allCompressions);
 const options = { compression, crc32, crc32c, maxBytes: 1 << 20, nowMs: 1_700_000_000_000 };
 
 test('a message set may mix both magics, plain messages and wrappers of every codec, in any order', async () => {

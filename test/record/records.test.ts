@@ -1,9 +1,9 @@
 /** Decoding the records of a batch, whose bytes only the producer has checked. */
 import { describe, expect, test } from 'vitest';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { decodeBatch, stampBatch } from '../../src/record/batch.ts';
 import { BatchBuilder, recordSizeBound } from '../../src/record/builder.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import type { Compression } from '../../src/record/types.ts';
 import { buildBatch, compression, forged, MAX_BYTES, sampleBatch, text } from './fixtures.ts';
 
@@ -161,14 +161,8 @@ describe('codecs', () => {
     expect((['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const).filter((name) => table.has(name))).toEqual(['none', 'gzip', 'lz4']);
   });
 
-  test.each([
-    ['none', 'It needs no codec.'],
-    ['gzip', 'It comes with Node. Register gzipCompression.'],
-    ['snappy', 'Install the package "snappy" (npm install snappy). In the SDK, also pass its codec to connect in codecs.'],
-    ['lz4', 'Install the package "lz4-napi" (npm install lz4-napi). In the SDK, also pass its codec to connect in codecs.'],
-    ['zstd', 'It comes with Node 22.15 and later. Run a newer Node.'],
-  ] as const)('that are missing cause an error with advice: %s', (name, advice) => {
-    const message = `No codec for compression type "${name}" is registered. ${advice}`;
-    expect(() => new CompressionTable().get(name)).toThrow(expect.objectContaining({ code: 'UNSUPPORTED_COMPRESSION_TYPE', message }));
+  test('that are missing cause an error', () => {
+    const message = 'No codec for compression type "lz4" is registered.';
+    expect(() => new CompressionTable().get('lz4')).toThrow(expect.objectContaining({ code: 'UNSUPPORTED_COMPRESSION_TYPE', message }));
   });
 });

@@ -1,10 +1,10 @@
 /** Generated logs with transactions, and a reader that treats them as Kafka's read_committed consumers do. */
 import * as fc from 'fast-check';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import type { AbortedRange } from '../../src/record/aborted-ranges.ts';
 import { decodeBatch, readBatchHeader, stampBatch } from '../../src/record/batch.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
-import { crc32c } from '../../src/record/crc32c.ts';
 import { MarkerBuilder, readMarker, type TransactionOutcome } from '../../src/record/marker.ts';
 
 /** The first is also the key of a commit marker. */

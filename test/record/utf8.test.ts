@@ -23,19 +23,6 @@ test('text is encoded like TextEncoder and read back, also at encoding boundarie
   expect(wrong).toEqual([]);
 });
 
-test('invalid bytes are decoded like TextDecoder, except for the number of U+FFFD characters', () => {
-  const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-  const once = (text: string) => text.replaceAll(/\ufffd+/g, '\ufffd');
-  const first = [0x41, 0x80, 0xbf, 0xc0, 0xc1, 0xc2, 0xdf, 0xe0, 0xed, 0xef, 0xf0, 0xf3, 0xf4, 0xf5, 0xff];
-  const following = [0x41, 0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf, 0xc2];
-  const wrong = first
-    .flatMap((byte) => [0, 1, 2, 3].flatMap((length) => combinations(following, length).map((rest) => Uint8Array.of(byte, ...rest))))
-    .filter((bytes) => once(readUtf8(bytes)) !== once(decoder.decode(bytes)));
-  expect(wrong).toEqual([]);
-});
-
-test('each invalid lead byte and each incomplete character becomes one U+FFFD', () => {
-  const marks = (...bytes: number[]) => readUtf8(Uint8Array.from(bytes)).split('\ufffd').length - 1;
-  expect([marks(0x80), marks(0xc1, 0x80), marks(0xf5, 0x80, 0x80, 0x80), marks(0xff, 0xff)]).toEqual([1, 2, 4, 2]);
-  expect([marks(0xc2), marks(0xe1, 0x80), marks(0xf1, 0x80, 0x80), marks(0xf4, 0x90, 0x80, 0x80)]).toEqual([1, 1, 1, 1]);
+test('reading keeps a leading byte order mark, and replaces invalid bytes', () => {
+  expect(readUtf8(Uint8Array.fromHex('efbbbf41ff'))).toBe('\ufeffA\ufffd');
 });

@@ -25,7 +25,7 @@ export function accessOf(
   };
 }
 
-/** A mock that remembers no id, as below feature level 9. */
+/** A mock that remembers no id. */
 const noLedger: SchemaIdStore = { last: () => 0, keep: async () => {} };
 
 export class Caller {

@@ -8,7 +8,6 @@ import { BatchValidator } from '../../src/broker/operations/produce/batch-valida
 import { TICKS_PRODUCER_ID } from '../../src/broker/partition/producer-state.ts';
 import { ChangeWriter } from '../../src/broker/queues/change-writer.ts';
 import { MAX_SCHEDULES } from '../../src/broker/queues/schedules/edits.ts';
-import { JOBS_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { BatchBuilder } from '../../src/record/builder.ts';
 import { RUNS_VARIANTS } from '../variants.ts';
 import { series, ticksIn } from './ticks.ts';
@@ -286,7 +285,7 @@ scenario('a batch in doubt is not sent again after compaction has removed it', a
   expect([await times(), (await schedules.describe('jobs', 'beat')).sent]).toEqual([[], 1]);
 });
 
-scenario('a producer cannot use the id of ticks, and schedules need their feature level', async ({ cluster, set, schedules }) => {
+scenario('a producer cannot use the id of ticks', async ({ cluster }) => {
   const { broker } = await cluster.world.machine(1).operations!;
   const builder = new BatchBuilder({ crc32c: broker.crc32c });
   builder.append(null, null, [], Date.now());
@@ -294,9 +293,6 @@ scenario('a producer cannot use the id of ticks, and schedules need their featur
   const partition = broker.partitions.find(broker.partitions.topicIdOf('jobs'), 0);
   const options = { acks: 'quorum', leaderEpoch: 0, deadlineMs: Number.POSITIVE_INFINITY } as const;
   await expect(partition.produce(builder.build(), options)).rejects.toThrow('the producer id of schedules');
-  Object.assign(broker.metadata.image, { featureLevel: JOBS_LEVEL - 1 });
-  await expect(set()).rejects.toThrow('flotilla feature upgrade');
-  expect([await schedules.list(), partition.state.queues]).toEqual([[], undefined]);
 });
 
 scenario('wrong input is refused', async ({ set, schedules, admin }) => {

@@ -10,8 +10,9 @@ const root = join(import.meta.dirname, '../..');
 const source = join(root, 'src');
 
 const STATIC = /^(?:import|export) (?!type )(?:[^;']*? from )?'([^']+)';/gm;
-/** `import()` outside a type, `require()` in both of its spellings, and the file of a worker thread. */
-const DEFERRED = /(?<!typeof )\bimport\('([^']+)'\)|(?:\brequire|\(import\.meta\.url\))\('([^']+)'\)|new URL\(['`](\.\/[\w-]+)\./g;
+/** `import()` outside a type, `require()`, a native package, and the file of a worker thread. */
+const DEFERRED =
+  /(?<!typeof )\bimport\('([^']+)'\)|(?:\brequire|\(import\.meta\.url\)|lazyPackage<typeof import)\('([^']+)'\)|new URL\(['`](\.\/[\w-]+)\./g;
 
 /** Follows the imports of the entry files. Returns the folders of `src` and the packages that they reach. */
 function reached(entries: readonly string[], patterns: readonly RegExp[]): { folders: string[]; packages: string[]; files: string[] } {
@@ -56,8 +57,8 @@ test('a running broker can load only the listed folders and packages besides tho
   }).toEqual({
     folders: ['admin', 'client', 'values'],
     packages: [
-      ...words('@aws-sdk/credential-provider-node @marcbachmann/cel-js @node-rs/crc32 @rgrove/parse-xml @valibot/to-json-schema'),
-      ...words('aws4 croner jose level lz4-napi prom-client snappy valibot ws'),
+      ...words('@aws-sdk/credential-provider-node @exodus/bytes @marcbachmann/cel-js @node-rs/crc32 @rgrove/parse-xml'),
+      ...words('@valibot/to-json-schema aws4 croner jose level lz4-napi prom-client snappy valibot ws'),
     ],
   });
 });
@@ -66,8 +67,8 @@ test('installing a broker installs only the listed dependencies', () => {
   const { dependencies } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { dependencies: object };
   expect(Object.keys(dependencies)).toEqual([
     '@aws-sdk/credential-provider-node',
-    ...words('@bufbuild/protobuf @grpc/grpc-js @marcbachmann/cel-js @node-rs/crc32 @peculiar/x509 @rgrove/parse-xml'),
-    ...words('@valibot/to-json-schema aws4 cli-progress cli-table3 commander croner hdr-histogram-js jose level lz4-napi'),
-    ...words('picocolors pino prom-client re2js reflect-metadata snappy valibot ws yaml'),
+    ...words('@bufbuild/protobuf @exodus/bytes @grpc/grpc-js @marcbachmann/cel-js @node-rs/crc32 @peculiar/x509 @rgrove/parse-xml'),
+    ...words('@valibot/to-json-schema aws4 cli-progress commander croner diff hdr-histogram-js jose level lz4-napi'),
+    ...words('pino prom-client re2js reflect-metadata snappy string-width valibot ws yaml'),
   ]);
 });

@@ -1,5 +1,4 @@
 import { create } from '@bufbuild/protobuf';
-import { hex } from '../../src/base/bytes.ts';
 import type { Environment, Timer } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import {
@@ -248,8 +247,8 @@ export class GroupMember {
   #follow(revision: number, partitions: readonly TopicPartitions[]): void {
     const wanted = new Set<string>();
     for (const { topicId, topic, partitions: numbers } of partitions) {
-      this.#topicIds.set(hex(topicId), topicId);
-      for (const number of numbers) wanted.add(`${hex(topicId)}-${number}`);
+      this.#topicIds.set(topicId.toHex(), topicId);
+      for (const number of numbers) wanted.add(`${topicId.toHex()}-${number}`);
       if (topic === '') throw new Error('a topic without a name');
     }
     this.assignments.push([...wanted]);

@@ -47,7 +47,7 @@ export async function checkLeaks(cluster: SimCluster, readers: Readers): Promise
   await untilNothing(cluster, async () => [...(await inHand(cluster, AT_REST)), ...clients()]);
   await time.settle(readers.stopReading(), CLOSE_MS);
   const streams = () =>
-    readers.opened.flatMap(({ client, environment }) => sumOf(environment.name, 'underWay.streams', client.statistics.underWay.streams));
+    readers.opened.flatMap(({ client, environment }) => sumOf(environment.name, 'inFlight.streams', client.statistics.inFlight.streams));
   await untilNothing(cluster, async () => [...(await inHand(cluster, UNREAD)), ...clients(), ...streams()]);
   await time.settle(Promise.all(readers.opened.map(({ client }) => client.close())), CLOSE_MS);
   await time.run(DELIVERED_MS);
@@ -114,11 +114,11 @@ async function inHand({ machines }: SimCluster, names: readonly string[]): Promi
   return left;
 }
 
-function inHandOf(whose: string, { statistics: { sent, received, underWay: inFlight } }: Client): Left[] {
+function inHandOf(whose: string, { statistics: { sent, received, inFlight } }: Client): Left[] {
   return [
     ...sumOf(whose, 'sent.bufferedBytes', sent.bufferedBytes),
     ...sumOf(whose, 'received.unreadBytes', received.unreadBytes),
-    ...sumOf(whose, 'underWay.calls', inFlight.calls),
+    ...sumOf(whose, 'inFlight.calls', inFlight.calls),
   ];
 }
 

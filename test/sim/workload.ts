@@ -3,6 +3,7 @@ import { Client } from '../../src/client/client.ts';
 import type { Consumer } from '../../src/client/consumer/consumer.ts';
 import type { ProducerOptions } from '../../src/client/producer/options.ts';
 import { sleep } from '../../src/client/wait.ts';
+import { crc32c } from '../../src/platform/crc32c.ts';
 import { rackOf, type SimCluster } from '../../src/testing/world/cluster.ts';
 import type { SeededRandom } from '../../src/testing/world/random.ts';
 import type { VirtualEnvironment } from '../../src/testing/world/virtual-environment.ts';
@@ -323,7 +324,7 @@ export class Workload {
   async #open(): Promise<Host> {
     const { environment, connect } = this.#cluster.client(`client-${++this.#clients}`);
     const options = { bootstrap: this.#cluster.bootstrap, connectTimeoutMs: CONNECT_MS, sasl: saslOf(this.#cluster, 'app') };
-    const client = await Client.open({ environment, connect }, options);
+    const client = await Client.open({ crc32c, environment, connect }, options);
     const host = { environment, client };
     this.opened.push(host);
     return host;

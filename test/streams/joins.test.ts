@@ -78,7 +78,7 @@ describe('a lookup', () => {
   });
 
   test('is late only if its own row has changed since, over a day before the newest lookup', () => {
-    const { driver, pricesAt, results } = pricing();
+    const { driver, pricesAt, results } = pricing({ options: { onLate: 'skip' } });
     driver.send(prices, at(10, 10), at(10, 7, 'milk'), at(20, 20));
     expect(pricesAt(24 * HOUR + 20, 15)).toEqual([20, 10]);
     expect([pricesAt(24 * HOUR + 21, 15, 20), driver.counts.late]).toEqual([[20, 20], 1]);
@@ -94,7 +94,7 @@ describe('a lookup', () => {
   });
 
   test('forgets versions by the clock while its stream is quiet', () => {
-    const { driver, pricesAt } = pricing();
+    const { driver, pricesAt } = pricing({ options: { onLate: 'skip' } });
     driver.send(prices, at(10, 10), at(20, 20));
     driver.advanceClock('7d');
     expect([pricesAt(15), driver.counts.late]).toEqual([[], 1]);
@@ -106,6 +106,26 @@ describe('a lookup', () => {
     expect(pricesAt(1_000 * HOUR, 15)).toEqual([20, 10]);
     driver.send(prices, at(1_000 * HOUR, 30));
     expect(pricesAt(40)).toEqual([30]);
+  });
+
+  test('fails a record whose version is gone, unless the application has chosen a history or onLate', () => {
+    const lookUpOld = (given: Parameters<typeof pricing>[0]) => {
+      const { driver, pricesAt } = pricing(given);
+      driver.send(prices, at(0, 1), at(10, 2));
+      return pricesAt(25 * HOUR, 5);
+    };
+    expect(() => lookUpOld({})).toThrow(/not kept any more.*longer history/);
+    expect(lookUpOld({ history: 24 * HOUR })).toEqual([2]);
+    expect(lookUpOld({ options: { onLate: 'skip' } })).toEqual([2]);
+  });
+
+  test.for([{}, { history: HOUR }])('toTable with %j fails a record without a key', (options) => {
+    const build = (from: Sources) =>
+      void from
+        .stream(orders)
+        .selectKey(() => null)
+        .toTable('last', options);
+    expect(() => defineStreams('app', build).test().send(orders, at(0))).toThrow(/without a key/);
   });
 
   test("finds the newest row with a history of 'none', and in a table of its own topic", () => {

@@ -1,128 +1,142 @@
-/** Three brokers, each running the older release or this one, started as in production. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+/** Three brokers and a worker, as real processes of any release. */
+import assert from 'node:assert/strict';
+import { hash } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import { SHARED_FILES_LEVEL, TIERS_LEVEL } from '../../src/metadata/feature-levels.ts';
-import { BrokerUnderTest, type Ended, freePorts, RestartCommand, run } from '../processes.ts';
-import { checkOut } from './base.ts';
-
-export type Release = 'older' | 'newer';
+import { pathToFileURL } from 'node:url';
+import { BrokerUnderTest } from '../processes.ts';
+import { Running } from '../worker/processes.ts';
+import type { ShiftedClock } from './stored/clock.ts';
 
 export const IDS = [1, 2, 3] as const;
-const SETTINGS = {
-  'default.replication.factor': 3,
-  'offsets.topic.num.partitions': 4,
-  // Small files rotate often, so each release reads files that the other wrote.
+/** Each broker has an open port and one with logins, and the worker has one. */
+export const PORTS = 2 * IDS.length + 1;
+/** The first feature level of each part that these tests use. */
+export const SINCE = { access: 5, transactions: 6, schemas: 7, workers: 10, queues: 12, grants: 13, jobIds: 14, store: 15, views: 17 };
+
+/** These keep the directories small. */
+const SMALL = {
+  'offsets.topic.num.partitions': 2,
   'flotilla.wal.file.bytes': '1MiB',
-  'log.segment.bytes': '100KiB',
+  'flotilla.wal.file.count': 2,
+  'flotilla.disk.reserve.bytes': 0,
 };
 
-/** A release that can do so stores its replicas as a broker with thousands does. */
-const SHARED_FILES = ['--set', 'flotilla.log.tails.min.replicas=0'];
-
-export class MixedCluster implements AsyncDisposable {
+export interface ReleaseClusterOptions {
   readonly directory: string;
+  /** The feature level at which the cluster was formed. The brokers' files have only the settings of that time. */
+  readonly level: number;
+  readonly host: string;
+  readonly firstPort: number;
+  /** Default: the machine's clock. */
+  readonly clock?: ShiftedClock;
+  /** Further settings of each broker. */
+  readonly settings?: object;
+}
+
+export class ReleaseCluster implements AsyncDisposable {
+  readonly directory: string;
+  readonly level: number;
+  /** The open ports, whose callers are super users. */
   readonly bootstrap: string;
-  readonly olderSources: string;
-  keep = false;
-  readonly #olderLevel: number;
-  readonly #brokers = new Map<number, BrokerUnderTest>();
-  readonly #mains: Readonly<Record<Release, string>>;
+  /** The ports that need a login. */
+  readonly loginBootstrap: string;
+  readonly brokers = new Map<number, BrokerUnderTest>();
+  worker: Running | undefined;
+  readonly #options: ReleaseClusterOptions;
+  readonly #nodeOptions: readonly string[];
 
-  private constructor(directory: string, olderSources: string, olderLevel: number, firstPort: number) {
-    this.directory = directory;
-    this.olderSources = olderSources;
-    this.#olderLevel = olderLevel;
-    const addresses = IDS.map((id) => `127.0.0.1:${firstPort + id - 1}`);
-    this.bootstrap = addresses.join(',');
-    this.#mains = { older: join(olderSources, 'src/cli/main.ts'), newer: fileURLToPath(new URL('../../src/cli/main.ts', import.meta.url)) };
-    mkdirSync(this.#store);
-    for (const id of IDS) {
-      mkdirSync(this.dataOf(id));
-      const settings = {
-        ...SETTINGS,
-        'node.id': id,
-        listeners: `PLAINTEXT://${addresses[id - 1]}`,
-        'controller.quorum.voters': addresses.map((address, at) => `${at + 1}@${address}`),
-        'log.dirs': this.dataOf(id),
-      };
-      writeFileSync(this.#configOf(id), JSON.stringify(settings)); // JSON is YAML.
-    }
+  constructor(options: ReleaseClusterOptions) {
+    this.#options = options;
+    this.#nodeOptions = options.clock === undefined ? [] : [options.clock.nodeOption];
+    this.directory = options.directory;
+    this.level = options.level;
+    this.bootstrap = IDS.map((id) => this.#openAddress(id)).join(',');
+    this.loginBootstrap = IDS.map((id) => this.#loginAddress(id)).join(',');
   }
 
-  /** Starts all brokers on the older release. Resolves when all are ready. */
-  static async start(base: string, level: number): Promise<MixedCluster> {
-    const directory = mkdtempSync(join(tmpdir(), 'flotilla-upgrade-'));
-    const cluster = new MixedCluster(directory, checkOut(base, join(directory, 'older')), level, await freePorts(IDS.length));
-    await Promise.all(IDS.map((id) => cluster.start(id, 'older')));
-    return cluster;
-  }
-
-  dataOf(id: number): string {
-    return join(this.directory, `broker-${id}`);
-  }
-
-  async start(id: number, release: Release): Promise<void> {
-    await this.launch(id, release).ready();
-  }
-
-  /** Starts a broker without waiting for it to be ready. */
-  launch(id: number, release: Release, options: readonly string[] = []): BrokerUnderTest {
-    const own = release === 'newer' || this.#olderLevel >= SHARED_FILES_LEVEL ? SHARED_FILES : [];
-    const hasStore = release === 'newer' || this.#olderLevel >= TIERS_LEVEL;
-    const store = hasStore ? ['--set', `flotilla.remote.storage.url=${pathToFileURL(this.#store)}`] : [];
-    const broker = new BrokerUnderTest(['--config', this.#configOf(id), ...own, ...store, ...options], { main: this.#mains[release] });
-    this.#brokers.set(id, broker);
+  /** Starts a broker from these sources, without waiting for it. */
+  launch(id: number, sources: string): BrokerUnderTest {
+    const config = join(this.directory, `broker-${id}.yaml`);
+    writeFileSync(config, JSON.stringify(this.#settingsOf(id))); // JSON is YAML.
+    const environment = { NODE_OPTIONS: this.#nodeOptions.join(' ') };
+    const broker = new BrokerUnderTest(['--config', config], { main: join(sources, 'src/cli/main.ts'), environment });
+    this.brokers.set(id, broker);
     return broker;
   }
 
-  /** Sends SIGTERM. Throws if the broker does not exit with 0. */
-  async stop(id: number): Promise<void> {
-    const ended = await this.#brokers.get(id)?.end('SIGTERM');
-    if (ended === undefined || ended.code === 0) return;
-    throw new Error(`broker ${id} ended with exit ${ended.code}: ${ended.err.slice(-2_000)}`);
+  async startBrokers(sources: string, ids: readonly number[] = IDS): Promise<void> {
+    await Promise.all(ids.map((id) => this.launch(id, sources).ready()));
   }
 
-  /** Runs the CLI of this release. */
-  flotilla(...argv: string[]): Promise<Ended> {
-    return run(argv, { bootstrap: this.bootstrap });
+  async endBrokers(signal: NodeJS.Signals, ids: readonly number[] = IDS): Promise<void> {
+    await Promise.all(ids.map((id) => this.brokers.get(id)?.end(signal)));
   }
 
-  /** Runs `flotilla cluster roll` with a command that restarts each broker on the given release. */
-  async roll(release: Release, ids: readonly number[]): Promise<void> {
-    await using restarts = await RestartCommand.open(async (id) => {
-      await this.stop(id);
-      await this.start(id, release);
-    });
-    const argv = ['cluster', 'roll', '--command', restarts.command, '--brokers', ids.join(','), '--timeout', '120'];
-    const { code, err } = await this.flotilla(...argv);
-    if (code !== 0) throw new Error(`cluster roll ended with exit ${code}: ${err}`);
+  async startWorker(sources: string, password: string): Promise<void> {
+    const settings = {
+      listeners: `http://${this.#address(PORTS - 1)}`,
+      'plugin.path': join(this.directory, 'plugins'),
+      'flotilla.connect.file.roots': join(this.directory, 'files'),
+      'flotilla.connect.allowed.variables': 'COPY_FILE',
+      'flotilla.sql.state.dir': join(this.directory, 'worker'),
+    };
+    const login = ['--bootstrap', this.loginBootstrap, '--user', 'worker'];
+    const argv = ['worker', ...login, ...Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`])];
+    const env = { FLOTILLA_PASSWORD: password, COPY_FILE: 'copy.log' };
+    // The connectors' threads do not get NODE_OPTIONS, but they inherit the options on the command line.
+    this.worker = new Running(argv, { env, node: [...this.#nodeOptions, join(sources, 'bin/flotilla.js')] });
+    await this.worker.ready();
   }
 
-  /** Waits until the cluster is healthy. Throws an {@link Error} with the health report if it does not become healthy. */
-  async whole(): Promise<void> {
-    const { code, out } = await this.flotilla('cluster', 'health', '--wait', '--timeout', '120');
-    if (code !== 0) throw new Error(`the cluster is not healthy: ${out}`);
-  }
-
-  /** Describes each broker that has exited, with the end of its log. */
-  get crashes(): string[] {
-    return [...this.#brokers].flatMap(([id, broker]) =>
-      broker.isRunning ? [] : [`broker ${id} exited unexpectedly: ${broker.log.slice(-2_000)}`],
-    );
+  /** Calls the worker's API as a user, and returns the answer's JSON. */
+  async callWorker(login: { user: string; password: string }, method: string, path: string, body?: object) {
+    const authorization = `Basic ${btoa(`${login.user}:${login.password}`)}`;
+    const headers = { authorization, 'content-type': 'application/json', accept: 'application/json' };
+    const response = await fetch(`http://${this.#address(PORTS - 1)}${path}`, { method, headers, body: JSON.stringify(body) });
+    const text = await response.text();
+    assert.ok(response.ok, `${method} ${path}: ${response.status} ${text}`);
+    return text === '' ? undefined : JSON.parse(text);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#brokers.values()].map((broker) => (broker.isRunning ? broker.end('SIGKILL') : broker.ended)));
-    if (!this.keep) rmSync(this.directory, { recursive: true, force: true, maxRetries: 3 });
+    await Promise.all([this.worker?.end('SIGKILL'), this.endBrokers('SIGKILL')]);
   }
 
-  get #store(): string {
-    return join(this.directory, 'store');
+  #settingsOf(id: number): object {
+    const open = `PLAINTEXT://${this.#openAddress(id)}`;
+    return {
+      ...SMALL,
+      ...this.#options.settings,
+      'node.id': id,
+      listeners: open,
+      'controller.quorum.voters': IDS.map((voter) => `${voter}@${this.#openAddress(voter)}`),
+      'log.dirs': join(this.directory, `broker-${id}`),
+      ...(this.level >= SINCE.access && {
+        listeners: `${open},SASL_PLAINTEXT://${this.#loginAddress(id)}`,
+        'inter.broker.listener.name': 'PLAINTEXT',
+        'authorizer.class.name': 'StandardAuthorizer',
+        'super.users': 'User:ANONYMOUS;User:worker',
+      }),
+      ...(this.level >= SINCE.transactions && { 'transaction.state.log.num.partitions': 2 }),
+      ...(this.level >= SINCE.store && {
+        'flotilla.remote.storage.url': pathToFileURL(join(this.directory, 'store')).href,
+        'flotilla.remote.storage.encryption.keys': hash('sha256', 'the key of the stored backups', 'base64'),
+        // The replicas then share files, as on a broker with thousands.
+        'flotilla.log.tails.min.replicas': 0,
+      }),
+    };
   }
 
-  #configOf(id: number): string {
-    return join(this.directory, `broker-${id}.yaml`);
+  #openAddress(id: number): string {
+    return this.#address(id - 1);
+  }
+
+  #loginAddress(id: number): string {
+    return this.#address(IDS.length + id - 1);
+  }
+
+  #address(index: number): string {
+    return `${this.#options.host}:${this.#options.firstPort + index}`;
   }
 }

@@ -1,7 +1,6 @@
-/** Checks that a queue's unfinished jobs survive the upgrade, and that ids, schedules and limits begin with their feature level. */
+/** Checks that a queue's unfinished jobs survive the upgrade, and that queues work on any mix of releases. */
 import assert from 'node:assert/strict';
-import type { Client, Producer } from '../../src/client/index.ts';
-import { JOBS_LEVEL } from '../../src/metadata/feature-levels.ts';
+import type { Client } from '../../src/client/index.ts';
 
 const QUEUE = { topic: 'unfinished-jobs', group: 'survivors' };
 const HOUR_MS = 3_600_000;
@@ -9,7 +8,7 @@ const ONE = { maxRecords: 1, waitMs: 30_000 };
 
 const textOf = (record: { readonly value: Uint8Array | null } | undefined) => new TextDecoder().decode(record?.value ?? undefined);
 
-/** Leaves a job in each state. Call it with the older release's SDK and brokers. */
+/** Leaves a job in each state. Call it with the previous release's SDK and brokers. */
 export async function leaveJobs(client: Client) {
   const { topic, group } = QUEUE;
   await client.admin.createTopic({ name: topic, partitions: 1, replicas: 3 });
@@ -25,7 +24,7 @@ export async function leaveJobs(client: Client) {
   };
   assert.ok(await (await take('retrying')).release({ delay: HOUR_MS }));
   assert.ok(await (await take('dead')).reject({ reason: 'before the upgrade' }));
-  // These fill segments, so that the jobs above are in a snapshot of the older release.
+  // These fill segments, so that the jobs above are in a snapshot of the previous release.
   for (let done = 0; done < 4; done++) assert.ok(await (await take(crypto.getRandomValues(new Uint8Array(60_000)))).ack());
   await queue.close();
   await producer.send(topic, { value: 'waiting' });
@@ -71,34 +70,22 @@ export async function finishJobs(client: Client, { state, deliverAt }: LeftJobs)
   ]);
 }
 
-/** A check that gets to use its topic leaves an id and ticks there, so the next one takes a new topic. */
-let usedTopics = 0;
-
-/** For brokers of any release. None may ignore an id, a schedule or a limit. The producer must outlast its refusals. */
-export async function checkJobFeatures(client: Client, producer: Producer, level: number): Promise<void> {
+/** Uses a job id, a schedule, a limit and the discarding of dead jobs on a new topic. */
+export async function useJobFeatures(client: Client, topic: string): Promise<void> {
   const { queues, schedules } = client.admin;
-  const name = { topic: `jobs-with-ids-${usedTopics}`, group: `limited-${usedTopics}` };
-  const { topic, group } = name;
-  await client.admin.createTopic({ name: topic, partitions: 1, replicas: 3, ifNotExists: true });
-  const uses = {
-    'an id': () => producer.send(topic, { value: 'first', jobId: 'once' }),
-    'the same id': () => producer.send(topic, { value: 'second', jobId: 'once' }),
-    'a schedule': () => schedules.set(topic, 'often', { everyMs: 1_000, value: 'tick' }),
-    'a limit': () => queues.configure(group, { set: { 'share.max.concurrency': '1' } }),
-  };
-  for (const [what, use] of Object.entries(uses)) {
-    // A broker of the older release knows no such setting.
-    const code = what === 'a limit' ? /^(?:UNSUPPORTED_VERSION|INVALID_CONFIG)$/ : 'UNSUPPORTED_VERSION';
-    if (level >= JOBS_LEVEL) await use();
-    else await assert.rejects(use, { code }, `${what} is not refused at level ${level}`);
-  }
-  if (level < JOBS_LEVEL) return;
-  usedTopics++;
-  await using queue = client.queue(topic, { group });
+  const group = `${topic}-workers`;
+  await client.admin.createTopic({ name: topic, partitions: 1, replicas: 3 });
+  await using producer = client.producer();
+  for (const value of ['first', 'second']) await producer.send(topic, { value, jobId: 'once' });
+  await schedules.set(topic, 'often', { everyMs: 1_000, value: 'tick' });
+  await queues.configure(group, { set: { 'share.max.concurrency': '1' } });
+  await using queue = client.queue(topic, { group, from: 'beginning' });
   for (const expected of ['first', 'tick']) {
     const [job] = await queue.receive(ONE);
-    assert.deepEqual([textOf(job), await job?.ack()], [expected, true]);
+    assert.equal(textOf(job), expected);
+    assert.ok(await job.reject());
   }
-  assert.equal((await queues.describe(name)).limits?.concurrency, 1);
   await schedules.delete(topic, 'often');
+  assert.equal(await queues.discardDeadLetters({ topic, group }, 'all'), 2);
+  assert.equal((await queues.describe({ topic, group })).limits?.concurrency, 1);
 }

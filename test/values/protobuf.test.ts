@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { hex } from '../../src/base/bytes.ts';
 import { parseExact } from '../../src/base/json/exact.ts';
 import { exampleOf } from '../../src/values/example.ts';
 import { P3, parse, refusal } from '../schema/protobuf/schemas.ts';
@@ -56,7 +55,7 @@ test('an Any of an unknown type is shown as its bytes and written again, also in
   const known = { '@type': 'type.googleapis.com/M', big: '1', counts: {}, any: [unknown] };
   const any = [unknown, known, { '@type': 'type.googleapis.com/google.protobuf.Any', value: unknown }, {}];
   expect(again({ any })).toEqual({ big: '0', counts: {}, any });
-  expect(hex(converter.fromJson({ any: [unknown] }))).toBe(`00121f0a16${hex(Buffer.from(unknown['@type']))}12050a03616e6e`);
+  expect(converter.fromJson({ any: [unknown] }).toHex()).toBe(`00121f0a16${Buffer.from(unknown['@type']).toHex()}12050a03616e6e`);
   expect(refusal(() => converter.fromJson({ any: [{ '@type': unknown['@type'], user: 'ann' }] }))).toContain('not in the type registry');
 });
 

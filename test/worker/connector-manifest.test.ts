@@ -10,9 +10,7 @@ const MANIFEST = { ...ABOUT, dependencies: { a: '1.0.0', b: '2.0.0' }, optional:
 
 test.each([
   ['a package.json', { 'package.json': { ...ABOUT, dependencies: { b: '2.0.0' }, optionalDependencies: { a: '1.0.0' } } }, MANIFEST],
-  ["an earlier release's connector.json", { 'connector.json': MANIFEST }, MANIFEST],
-  ['a connector.json beside a package.json', { 'connector.json': MANIFEST, 'package.json': { type: 'module' } }, MANIFEST],
-  ['neither file', { 'index.ts': '' }, undefined],
+  ['no package.json', { 'index.ts': '' }, undefined],
 ])('the manifest of a folder with %s', (_, files, expected) => {
   using directory = new TemporaryDirectory();
   writeFiles(directory.path, files);

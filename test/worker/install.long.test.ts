@@ -14,7 +14,7 @@ describe('a shipped connector', () => {
     'package.json': { type: 'module' },
     'store/package.json': { description: 'A test.', license: 'MIT', type: 'module', dependencies: { 'store-client': '1.0.0' } },
     'store/index.ts': sourceModule('store', `validate: async () => [{ key: 'a', message: (await import('store-client')).greeting }]`),
-    'other/connector.json': { description: 'A test.', license: 'MIT', dependencies: {} },
+    'other/package.json': { description: 'A test.', license: 'MIT', type: 'module' },
     'other/index.ts': 'process.exit(5);',
   });
 
@@ -27,10 +27,10 @@ describe('a shipped connector', () => {
   });
 
   test('still runs with the libraries of an earlier release, if it lacks only an optional one', async () => {
-    const dependencies = { 'store-client': '1.0.0', 'new-client': '1.0.0' };
+    const libraries = { dependencies: { 'store-client': '1.0.0' }, optionalDependencies: { 'new-client': '1.0.0' } };
     writeFiles(directory.join('upgraded'), {
       'package.json': { type: 'module' },
-      'store/connector.json': { description: 'A test.', license: 'MIT', dependencies, optional: ['new-client'] },
+      'store/package.json': { description: 'A test.', license: 'MIT', type: 'module', ...libraries },
       'store/index.ts': sourceModule('store', `validate: async () => [{ key: 'a', message: (await import('store-client')).greeting }]`),
     });
     writeFiles(directory.join('earlier', '.libraries', 'store', 'node_modules', 'store-client'), {

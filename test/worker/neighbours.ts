@@ -27,7 +27,8 @@ const acts = {
 export default defineSource({
   name: 'actor', doc: 'A test.',
   config: { act: { type: 'string', doc: 'What to do.' }, pin: { type: 'password', doc: 'A secret.' } },
-  tasks({ log }) {
+  tasks({ config, log }) {
+    if (config.act === 'wait') Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3_000);
     log.info('test.planned', { threadId, youngMb: resourceLimits.maxYoungGenerationSizeMb, text: 'hunter2 and swordfish', hasUsersCode: globalThis.hasUsersCode === true });
     return [{}];
   },
@@ -54,7 +55,11 @@ export const FAULTS = {
 
 /** Writes a folder of shipped connectors, and returns it. */
 export function shippedIn(directory: TemporaryDirectory): string {
-  writeFiles(directory.join('shipped'), { 'package.json': { type: 'module' }, 'actor/connector.json': {}, 'actor/index.ts': ACTOR });
+  writeFiles(directory.join('shipped'), {
+    'package.json': { type: 'module' },
+    'actor/package.json': { type: 'module' },
+    'actor/index.ts': ACTOR,
+  });
   symlinkSync(join(SHIPPED, 'file'), directory.join('shipped/file'), 'junction');
   return directory.join('shipped');
 }

@@ -6,14 +6,21 @@ import { until } from '../processes.ts';
 
 const MAIN = fileURLToPath(new URL('../../bin/flotilla.js', import.meta.url));
 
+export interface RunningOptions {
+  readonly cwd?: string;
+  readonly env?: Readonly<Record<string, string>>;
+  /** Node's own arguments, which end with the command's file. */
+  readonly node?: readonly string[];
+}
+
 export class Running implements AsyncDisposable {
   /** Its stdout and stderr. */
   said = '';
   readonly child: ChildProcess;
   readonly exitCode: Promise<number | null>;
 
-  constructor(argv: readonly string[], { cwd, env }: { readonly cwd?: string; readonly env?: Readonly<Record<string, string>> } = {}) {
-    this.child = spawn(process.execPath, [MAIN, ...argv], { cwd, env: { ...process.env, ...env }, stdio: 'pipe' });
+  constructor(argv: readonly string[], { cwd, env, node = [MAIN] }: RunningOptions = {}) {
+    this.child = spawn(process.execPath, [...node, ...argv], { cwd, env: { ...process.env, ...env }, stdio: 'pipe' });
     for (const stream of [this.child.stdout!, this.child.stderr!]) stream.on('data', (chunk) => (this.said += chunk));
     this.exitCode = once(this.child, 'close').then(([code]) => code);
   }

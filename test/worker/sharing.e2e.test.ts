@@ -70,3 +70,10 @@ test('with a fifth connector, those of a large thread go on in a small one, once
   expect(await actors.start('sixth', 'User:ann')).toMatchObject({ threadId });
   expect(starts().flat()).toHaveLength(8);
 });
+
+test('a shared thread that only waits, as for a free core, is not split', async () => {
+  using directory = new TemporaryDirectory();
+  await using actors = actorsIn(directory, { 'flotilla.connect.stall.timeout.ms': '9000' });
+  const { threadId } = await actors.start('first', 'User:ann');
+  expect(await actors.start('slow', 'User:ann', { act: 'wait' })).toMatchObject({ threadId });
+});

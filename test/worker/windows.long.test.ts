@@ -7,23 +7,16 @@ import { expect, onTestFinished, test } from 'vitest';
 import { root } from '../../scripts/repository.ts';
 import { freePorts, TemporaryDirectory, until } from '../processes.ts';
 
-/** Every signal kills, and the library for checksums does not load. */
+/** Every signal kills. */
 const MOCK_WINDOWS = `
   const { prototype } = require('node:child_process').ChildProcess;
   const { kill } = prototype;
-  prototype.kill = function () { return kill.call(this, 'SIGKILL'); };
-  const { dlopen } = process;
-  process.dlopen = (module, path) => {
-    if (path.includes('crc32')) throw new Error('The specified module could not be found.');
-    return dlopen(module, path);
-  };`;
+  prototype.kill = function () { return kill.call(this, 'SIGKILL'); };`;
 
-/** The launcher must first find this system's Node 26, so the system's name changes only at Ctrl-C. */
-const MOCK_LAUNCHER = `
-  Object.defineProperty(process.versions, 'node', { value: '20.0.0' });
-  process.on('SIGINT', () => Object.defineProperty(process, 'platform', { value: 'win32' }));`;
+/** The command must first load this system's libraries, so the system's name changes only at Ctrl-C. */
+const MOCK_LAUNCHER = `process.on('SIGINT', () => Object.defineProperty(process, 'platform', { value: 'win32' }));`;
 
-test('brokers serve without native checksums, and Ctrl-C stops them and the worker cleanly', async () => {
+test('Ctrl-C stops the brokers and the worker cleanly', async () => {
   using directory = new TemporaryDirectory();
   writeFileSync(directory.join('windows.cjs'), MOCK_WINDOWS);
   writeFileSync(directory.join('launcher.cjs'), MOCK_LAUNCHER);
@@ -45,7 +38,6 @@ test('brokers serve without native checksums, and Ctrl-C stops them and the work
   process.kill(-launcher.pid!, 'SIGINT');
   expect(await once(launcher, 'close')).toEqual([0, null]);
   const brokers = readFileSync(directory.join('data/broker-1.log'), 'utf8');
-  expect(brokers.match(/"checksums\.slow"/g)).toHaveLength(2);
   expect(brokers.match(/"broker\.stopped"/g)).toHaveLength(2);
   expect(readFileSync(directory.join('data/worker.log'), 'utf8')).toContain('"worker.stopped"');
 });

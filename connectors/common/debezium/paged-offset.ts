@@ -21,7 +21,7 @@ export function parsePage<Item>({ version, items }: Struct, isItem: (item: unkno
 
 /**
  * A list in the offsets of the partitions `{"server": PREFIX, "catalog": NAME, "page": N}`. Each page is
- * `{"version": 1, "items": […]}`. Earlier releases leave them alone.
+ * `{"version": 1, "items": […]}`.
  */
 export class PagedOffset<Item extends Value> {
   /** The items that were stored when the task started. */

@@ -182,8 +182,7 @@ class ManifestRewrite {
 
   async #add(entry: ManifestEntry): Promise<void> {
     const key = `${entry.file.specId} ${entry.file.content === CONTENT.data}`;
-    const entries = this.#open.get(key) ?? [];
-    this.#open.set(key, entries);
+    const entries = this.#open.getOrInsert(key, []);
     entries.push(entry);
     if (entries.length < MANIFEST_ENTRIES) return;
     this.#open.delete(key);

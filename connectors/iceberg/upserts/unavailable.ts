@@ -53,7 +53,7 @@ export class UnavailableValues {
         while (changes.unavailable.get(donor)?.includes(id)) donor = resolution.previous[donor] as number;
         const needs = donor === NO_CHANGE ? fromTable : fromChanges;
         const key = donor === NO_CHANGE ? change : donor;
-        needs.set(key, [...(needs.get(key) ?? []), { change, id }]);
+        needs.getOrInsert(key, []).push({ change, id });
         values.missing++;
       }
     for (const group of fromChanges.size === 0 ? [] : pending.groups())
@@ -68,7 +68,7 @@ export class UnavailableValues {
     const order = select(resolution.last, (change) => fromTable.has(change));
     if (order.length > 0)
       await index?.find(changes.entries, order, (change, file, position) => {
-        places.set(file, (places.get(file) ?? new Map()).set(position, fromTable.get(change)));
+        places.getOrInsertComputed(file, () => new Map()).set(position, fromTable.get(change));
         fromTable.delete(change);
       });
     for (const [file, needs] of places) await values.#readFromFile(table, file, needs);
@@ -106,7 +106,7 @@ export class UnavailableValues {
       // An omitted value is never null. A null here means that the earlier row was written before the column existed, so the value stays
       // missing.
       if (type === undefined || value === null) continue;
-      this.#found.set(change, [...(this.#found.get(change) ?? []), { id, type, value: this.#pending.spool.storeValue(value) }]);
+      this.#found.getOrInsert(change, []).push({ id, type, value: this.#pending.spool.storeValue(value) });
       this.missing--;
     }
   }

@@ -53,8 +53,7 @@ export class StatementRunner {
 
   #markIncomplete(shape: StatementShape, rows: readonly TextRow[], unavailable: readonly string[]): void {
     const table = quotedName(shape.table);
-    const keys = this.#incomplete.get(table) ?? new Set();
-    this.#incomplete.set(table, keys);
+    const keys = this.#incomplete.getOrInsertComputed(table, () => new Set());
     // Beyond the limit, remember an empty string instead of the key. No row has that key, so the warning then stays until the table is
     // truncated.
     for (const key of keysOf(shape, rows)) keys.add(keys.size < MAX_INCOMPLETE_ROWS ? key : '');

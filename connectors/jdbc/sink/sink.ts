@@ -59,8 +59,7 @@ export async function checkTables(
   for (const topic of topics.slice(0, MAX_CHECKED_TABLES)) {
     try {
       const table = await tableOf(topic);
-      const first = topicByTable.get(quotedName(table)) ?? topic;
-      topicByTable.set(quotedName(table), first);
+      const first = topicByTable.getOrInsert(quotedName(table), topic);
       if (first !== topic && config['table.name.format'].includes(TOPIC))
         throw new DataError(collisionText(quotedName(table), [first], [topic]));
       if (config['auto.create'] === false && (await connection.columnsOf(table)) === undefined) throw missingTable(table);

@@ -1,5 +1,7 @@
 /** Says how `flotilla connect verify` reads each column of a sink's table, and by which type it compares the values. */
+
 import { type ComparedType, type Data, parseExact, type Schema, type Value } from 'flotilla/connect';
+import { NUMBER_AND_TIME_KINDS, type ScalarKind } from '../../common/postgresql/compared-kinds.ts';
 import type { Column } from '../dialect.ts';
 import { storedBytesOf } from '../mysql/native-types.ts';
 import { quoted as quotedInMysql } from '../mysql/sql.ts';
@@ -23,28 +25,16 @@ const MAX_ARRAY_DEPTH = 64;
 const NUMBER: ComparedType = { kind: 'number' };
 const TEXT: ComparedType = { kind: 'text' };
 /** By the names of {@link Column.type}. Any other type holds text, such as an enum, an address or a range. */
-const KINDS = new Map<string, Exclude<ComparedType['kind'], 'list' | 'map' | 'struct'>>(
+const KINDS = new Map<string, ScalarKind>(
   Object.entries({
+    ...NUMBER_AND_TIME_KINDS,
     bool: 'number',
-    int2: 'number',
-    int4: 'number',
-    int8: 'number',
-    oid: 'number',
-    numeric: 'number',
-    float8: 'number',
-    float4: 'float',
     bpchar: 'char',
-    bit: 'bits',
     varbit: 'bits',
     bytea: 'bytes',
     uuid: 'uuid',
     json: 'json',
     jsonb: 'json',
-    date: 'date',
-    time: 'time',
-    timetz: 'time',
-    timestamp: 'timestamp',
-    timestamptz: 'instant',
   } as const),
 );
 /** PostgreSQL's types whose text has no counterpart in a record. */

@@ -88,7 +88,9 @@ export function readType(reader: TokenReader): WrittenType {
   const [length, scale] = reader.sees('(') ? reader.listInParentheses(() => reader.integer()) : [];
   const type = typeInDialect(named, declaredType, length !== undefined, schema, reader.dialect);
   const charset = /^(NATIONAL|NCHAR|NVARCHAR)/.test(declaredType) ? 'utf8mb3' : named !== type && named === 'json' ? 'utf8mb4' : undefined;
-  return { declaredType, ...withDimensions(type, declaredType.startsWith('BOOL') ? 1 : length, scale), ...(charset && { charset }) };
+  // The server describes a BOOLEAN as TINYINT(1). A record's type must not depend on whether a snapshot or the log gave the definition.
+  if (declaredType.startsWith('BOOL')) return { declaredType: 'TINYINT', ...withDimensions(type, 1, undefined) };
+  return { declaredType, ...withDimensions(type, length, scale), ...(charset && { charset }) };
 }
 
 /**

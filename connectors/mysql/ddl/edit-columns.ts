@@ -3,7 +3,7 @@
 import { convertColumn, resizeChanged, resolveType } from './data-type.ts';
 import { type Dialect, UnsupportedDdlError } from './dialect.ts';
 import { type ColumnEdit, isSameName, type TableEdit } from './edit.ts';
-import type { Column, Table } from './table.ts';
+import { type Column, isBoolean, type Table } from './table.ts';
 
 const GENERATED_KEY = 'my_row_id';
 
@@ -78,6 +78,7 @@ function buildColumn({ clause }: ColumnEdit, old: Column | undefined, charsets: 
   const isExempt = dialect.isMariadb && clause.attributes.generated !== undefined;
   const isOldTimestamp = type.type === 'timestamp' && !dialect.explicitDefaultsForTimestamp && !isExempt;
   const column = { name: clause.name, ...type, nullable: !isOldTimestamp, ...clause.attributes };
+  if (old && isBoolean(old) && type.type === 'tinyint' && type.length === 1) return { ...column, declaredType: old.declaredType };
   return old && charsets.convertTo ? resizeChanged(column, clause.type, old, dialect) : column;
 }
 

@@ -6,5 +6,15 @@ export { capacityOf } from './data-type.ts';
 export { Definitions, parseVersion, type Server } from './definitions.ts';
 export { binlogColumns, cascadingKeys, keyColumns } from './layout.ts';
 export type { AlterDetails, Statement, StatementChange } from './statement.ts';
-export type { Column, ColumnDefault, Database, DataType, ForeignKey, Index, Table, TableName } from './table.ts';
+export {
+  type Column,
+  type ColumnDefault,
+  type Database,
+  type DataType,
+  type ForeignKey,
+  type Index,
+  isBoolean,
+  type Table,
+  type TableName,
+} from './table.ts';
 export { debeziumType, TABLE_CHANGES_SCHEMA, tableChanges } from './table-changes.ts';

@@ -26,7 +26,7 @@ export interface Column {
   /** The type that the server stores. For example, MariaDB's JSON is `longtext`. */
   type: DataType;
   /**
-   * The type's name as it was written, in capitals, such as `BOOLEAN`, `INTEGER` or `JSON`. Debezium's mapping of types depends on this
+   * The type's name as it was written, in capitals, such as `INTEGER` or `JSON`. Debezium's mapping of types depends on this
    * name.
    */
   declaredType: string;
@@ -129,4 +129,12 @@ export interface Database {
   name: string;
   /** The default character set for new tables. */
   charset: string;
+}
+
+/**
+ * Whether records have a TINYINT(1) as a boolean. Only a definition that an earlier release has stored says so. Such a column stays a
+ * boolean, because the readers of its topic expect one.
+ */
+export function isBoolean({ declaredType }: Column): boolean {
+  return declaredType === 'BOOLEAN' || declaredType === 'BOOL';
 }

@@ -88,7 +88,7 @@ export class ChunkReader implements TableReader<Cell, StreamedChange> {
   private constructor(parts: ChunkReaderOptions, collations: Collations) {
     const { current, streamed, request, session } = parts;
     // Prefer the definition that the stream parsed from DDL, so that snapshot and change records have the same schema. That definition has
-    // details that the server does not keep, such as that a TINYINT was declared as BOOLEAN.
+    // details that the server does not keep, such as the names with which types were declared.
     const isSame = streamed !== undefined && shapeOf(streamed) === shapeOf(current.table);
     this.#options = parts;
     this.#table = new CapturedTable(isSame ? streamed : current.table, session, collations);

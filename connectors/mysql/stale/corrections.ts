@@ -4,12 +4,12 @@ import { type Correction, wroteNullDefaults } from '../../common/debezium/resync
 import type { Catalog } from '../catalog.ts';
 import type { Config } from '../config.ts';
 import { type Connection, qualified, quoted } from '../connection.ts';
-import type { Column, Table } from '../ddl/index.ts';
+import { type Column, isBoolean, type Table } from '../ddl/index.ts';
 import { describeAll } from '../describe.ts';
 import { dottedName, inSchema, recordKeyOf } from '../filters.ts';
 import { hasDoubtfulLabels } from '../labels.ts';
 import type { Session } from '../session.ts';
-import { isBoolean, isDated } from '../types/cell.ts';
+import { isDated } from '../types/cell.ts';
 
 export function correctionsOf(session: Session, catalog: Catalog): Correction[] {
   const reason = 'An earlier release changed some of its values, such as NULL to a default, or a large unsigned number to a negative one.';

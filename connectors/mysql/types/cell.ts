@@ -23,8 +23,6 @@ export const isShape = (type: DataType) => SHAPES.includes(type);
 export const isInteger = (type: DataType) => INTEGERS.includes(type);
 export const isBinary = (type: DataType) => /binary|blob/.test(type);
 export const isDated = (type: DataType) => type === 'date' || type === 'datetime' || type === 'timestamp';
-/** The server stores BOOLEAN as TINYINT(1), so this holds only for columns whose DDL the stream has seen. */
-export const isBoolean = ({ declaredType }: Column) => declaredType === 'BOOLEAN' || declaredType === 'BOOL';
 export const isAddress = (type: DataType) => type === 'uuid' || type === 'inet4' || type === 'inet6';
 
 export function isSameCell(a: Cell | undefined, b: Cell | undefined): boolean {

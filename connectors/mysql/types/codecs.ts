@@ -5,10 +5,10 @@ import { binaryForm } from '../../common/debezium/binary.ts';
 import { type Codec, fieldsOf, type Int64, int64, logical, optional } from '../../common/debezium/codec.ts';
 import { decimalCodec, decimalSchema } from '../../common/debezium/decimals.ts';
 import type { Config } from '../config.ts';
-import type { Column, DataType } from '../ddl/index.ts';
+import { type Column, type DataType, isBoolean } from '../ddl/index.ts';
 import { addressText } from './addresses.ts';
 import type { Alteration, OnAltered } from './alteration.ts';
-import { type Cell, isAddress, isBinary, isBoolean, isShape } from './cell.ts';
+import { type Cell, isAddress, isBinary, isShape } from './cell.ts';
 import { datedCodec, durationCodec } from './times.ts';
 
 /** The Connect schema for a MySQL column, and the function that converts the column's non-null values to it. */

@@ -1,6 +1,6 @@
 /**
  * Stores the fingerprints in the connector's offsets: the tables in the pages of `{"server": PREFIX, "catalog": "tables", "page": N}`, and
- * the {@link Baseline} under `{"server": PREFIX, "catalog": "baseline"}`. Earlier releases leave them alone.
+ * the {@link Baseline} under `{"server": PREFIX, "catalog": "baseline"}`.
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { SourceContext, Struct } from 'flotilla/connect';

@@ -1,6 +1,5 @@
 /** Collects the findings about queues. The partitions' leaders keep all counts and times, so one round of calls is enough. */
 import { quotedCommand } from '../../base/command-line.ts';
-import { FlotillaError } from '../../base/errors.ts';
 import { many } from '../../base/format-value.ts';
 import type { DeadLetterCause, QueueDescription, QueuePartition } from '../../client/index.ts';
 import type { Component, ComponentFinding, NeededPosition } from '../../contracts/flows.ts';
@@ -38,11 +37,7 @@ export class QueueCollector implements Collector {
 
   async collect(signal: AbortSignal): Promise<Component[]> {
     const { client, environment } = this.#access;
-    const listed = await client.admin.queues.list({ signal }).catch((error: unknown) => {
-      // A broker that is too old to know queues means that the cluster has none.
-      if (error instanceof FlotillaError && error.code === 'UNSUPPORTED_VERSION') return [];
-      throw error;
-    });
+    const listed = await client.admin.queues.list({ signal });
     const described = await describeQueues(client.admin, listed, { signal }, AT_ONCE);
     const byGroup = Map.groupBy(this.#withKnownLosses(described), ({ group }) => group);
     return Array.from(byGroup, ([group, queues]) => componentOf(group, queues, environment.wallMs()));

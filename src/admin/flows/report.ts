@@ -100,7 +100,6 @@ function entryOf(items: readonly FindingItem[]): ReportedFinding {
     severity,
     message: component.name === '' ? first.cause : messageOf(first, items.length),
     remedy,
-    mend: remedy,
     count: named.length,
     named: named.slice(0, MAX_NAMED).map(nameOf),
     items,

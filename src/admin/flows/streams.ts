@@ -190,8 +190,8 @@ function unstoredFinding(name: string, count: number, series: string): Component
     severity: 'degraded',
     count,
     summary: `has had ${many(count, 'bad, late or lost record')}`,
-    cause: 'It is of an older release, or cannot use the topic for its incidents. So a restart loses this count.',
-    remedy: `Its log has the causes. Upgrade it, and give its user the rights with \`${grant}\`.`,
+    cause: 'It cannot use the topic for its incidents, so a restart loses this count.',
+    remedy: `Its log has the causes. Give its user the rights with \`${grant}\`.`,
     series,
   };
 }

@@ -16,22 +16,12 @@ export async function findRolledBack(
     for (const { partition, state, transactions, stableOffset = 0, switchOffset = 0 } of topic.partitions) {
       if (state !== 'promoted')
         throw new FlotillaError('LEADER_NOT_AVAILABLE', `Nothing was exported, because ${topic.name}/${partition} is ${state}. Try again.`);
-      const rolledBack = transactions.length === 0 ? [] : await listUnlessUnsupported(client, topic.name, partition, signal);
+      const rolledBack = transactions.length === 0 ? [] : await client.admin.links.rolledBack(topic.name, partition, { signal });
       if (rolledBack.length > 0) ranges.push({ partition, from: stableOffset, to: switchOffset, switchOffset, rolledBack });
     }
     if (ranges.length > 0) found.push({ link, topic, ranges, exportId: exportIdOf(topic, ranges) });
   }
   return found;
-}
-
-/** A broker of an earlier release does not know the call, and has never rolled anything back. */
-async function listUnlessUnsupported(client: LinkAccess['client'], topic: string, partition: number, signal: AbortSignal) {
-  try {
-    return await client.admin.links.rolledBack(topic, partition, { signal });
-  } catch (error) {
-    if (error instanceof FlotillaError && error.code === 'UNSUPPORTED_VERSION') return [];
-    throw error;
-  }
 }
 
 /** Returns the range that has the offset, if any. The ranges must be sorted. */

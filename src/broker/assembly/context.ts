@@ -8,7 +8,6 @@ import type { BrokerId, GroupKey, ReplicaId } from '../../base/ids.ts';
 import { Late } from '../../base/late.ts';
 import type { FormedCluster } from '../../controller/formation.ts';
 import type { Identify } from '../../controller/registrations.ts';
-import { BALANCER_LEVEL, SHARED_FILES_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataStore } from '../../metadata/view.ts';
 import { createRaftHost } from '../../raft/raft-host.ts';
 import type { RaftHostSettings } from '../../raft/settings.ts';
@@ -22,7 +21,8 @@ import { openState } from '../maintenance/state-store.ts';
 import { UnmarkedBackfills } from '../maintenance/unmarked-backfills.ts';
 import { CLAIM_TIMEOUT_MS, claimBroker } from '../membership/claim.ts';
 import { followPeers, type LocalBroker } from '../membership/controllers.ts';
-import { type DataDirectory, identify } from '../membership/data-directory.ts';
+import type { DataDirectory } from '../membership/data-directory.ts';
+import { identify } from '../membership/identify.ts';
 import { OutdatedCopy } from '../partition/outdated-copy.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { Dispatcher } from '../rpc/dispatcher.ts';
@@ -153,7 +153,7 @@ export async function openAssemblyContext(assembly: AssemblyOptions): Promise<As
 async function openDirectory(
   assemblyContext: AssemblyOptions & Pick<AssemblyContext, 'moduleListeners' | 'localBroker' | 'identifyAt' | 'dynamic' | 'fatal'>,
 ): Promise<Pick<AssemblyContext, 'storage' | 'outdated' | 'earlierIncarnations'>> {
-  const { options, dataDirectory, metadata, moduleListeners, localBroker, identifyAt, dynamic, fatal } = assemblyContext;
+  const { options, dataDirectory, moduleListeners, localBroker, identifyAt, dynamic, fatal } = assemblyContext;
   const { config, environment, disk, crc32, crc32c, log } = options;
   const { identity: claimed, isKnown } = await claimBroker({
     access: dataDirectory.access,
@@ -178,12 +178,6 @@ async function openDirectory(
       heldTailsMemory: config.tailsMemoryBytes,
       budgetScale: config.budgetScale,
       sharedTailsBytes: config.tailsDiskBytes,
-      get sharesFiles() {
-        return metadata.image.featureLevel >= SHARED_FILES_LEVEL;
-      },
-      get splitsSegments() {
-        return metadata.image.featureLevel >= BALANCER_LEVEL;
-      },
       reserveBytes: config.diskReserveBytes,
       get deleteDelayMs() {
         return dynamic.now.deleteDelayMs;

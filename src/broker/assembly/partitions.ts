@@ -10,6 +10,7 @@ import type { MirrorHost } from '../links/mirrors/host.ts';
 import { DiskMonitor } from '../maintenance/disk-monitor.ts';
 import { partialRetentionOf } from '../maintenance/partial-retention.ts';
 import { addressOf } from '../membership/controllers.ts';
+import { fromFloor } from '../membership/floor.ts';
 import { ClientMetrics } from '../metrics/clients/client-metrics.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { ProduceLoad } from '../operations/fetch/catch-up-reads.ts';
@@ -119,7 +120,7 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
     requests: dispatcher.requests,
     clientMetrics: new ClientMetrics({ metadata, environment, compression, crc32: checksum, config: () => dynamic.now.clientMetrics }),
     autoCreated: new Map(),
-    partialRetention: (partition) => partialRetentionOf(metadata, assemblyContext.host, partition),
+    partialRetention: (partition) => partialRetentionOf(assemblyContext.host, partition),
     compression,
     crc32: checksum,
     crc32c,
@@ -223,7 +224,7 @@ function assignReplicas(
     replicaOf: (group) => storage.replicaOf(group),
     opensBare: (group) => storage.opensBare(group),
     host,
-    metadata,
+    metadata: fromFloor(metadata),
     get topicDefaults() {
       return dynamic.now.topicDefaults;
     },

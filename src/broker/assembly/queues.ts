@@ -1,5 +1,5 @@
 /** Assembles the queues of the partitions that this broker leads. */
-import { BALANCER_LEVEL, JOBS_LEVEL, SAFE_DEFAULTS_LEVEL, TEAMS_LEVEL } from '../../metadata/feature-levels.ts';
+import { SAFE_DEFAULTS_LEVEL } from '../../metadata/feature-levels.ts';
 import { metadataVersionOf } from '../../queue/fence.ts';
 import type { QueueSettings } from '../config/queue-settings.ts';
 import { failureOf } from '../operations/failures.ts';
@@ -34,9 +34,6 @@ export function assembleQueues(
       failureOf: (error) => failureOf(cluster.broker, error),
     }),
     cryptography: options.cryptography,
-    countsLosses: () => cluster.broker.metadata.image.featureLevel >= TEAMS_LEVEL,
-    hasJobsLevel: () => cluster.broker.metadata.image.featureLevel >= JOBS_LEVEL,
-    tracksFailures: () => cluster.broker.metadata.image.featureLevel >= BALANCER_LEVEL,
     notesDiscards: () => cluster.broker.metadata.image.featureLevel >= SAFE_DEFAULTS_LEVEL,
     rankAmongBrokers: () => {
       const others = [...cluster.broker.metadata.image.brokers.keys()].filter((id) => id !== options.config.nodeId);

@@ -6,12 +6,10 @@ import { QuorumController } from '../../controller/controller.ts';
 import { controllerService } from '../../controller/controller-service.ts';
 import { checkLeaderRacks } from '../../controller/leader-racks.ts';
 import { type ControllerRouter, routeController } from '../../controller/remote-controller.ts';
+import { checkEncryptionAtLevel } from '../config/backup-encryption.ts';
 import { topicSettings, validateDynamicConfig } from '../config/dynamic-config.ts';
-import { SCHEMA_VALIDATION } from '../config/http.ts';
-import { checkValuesLevel } from '../config/parity-values.ts';
 import { checkTiering } from '../config/tiering-rules.ts';
 import { validateTopicConfig, withoutUnknown } from '../config/topic-config.ts';
-import { checkSchemasLevel } from '../coordinators/schemas/level.ts';
 import { allAddresses, controllerAddresses, controllerHint } from '../membership/controllers.ts';
 import { MetadataQuorum } from '../membership/metadata-quorum.ts';
 import { transferLeadershipOf } from '../operations/cluster/transfer-leadership.ts';
@@ -97,14 +95,11 @@ function openController(assemblyContext: AssemblyContext, cluster: ClusterContex
     validateTopicConfig: (configs, before) => {
       const { topicDefaults, remote } = broker.config;
       const after = { own: configs, config: validateTopicConfig(withoutUnknown(configs, before), topicDefaults) };
-      checkValuesLevel(metadata.image.featureLevel, configs);
       checkLeaderRacks(metadata.image, configs, before);
       checkTiering(after, before && topicSettings(before, topicDefaults), remote.url !== undefined);
-      const validation = configs.get(SCHEMA_VALIDATION);
-      // Schema validation needs its feature level, because a leader that runs an older release would accept every record.
-      if (validation !== undefined && validation !== before?.get(SCHEMA_VALIDATION)) checkSchemasLevel(metadata.image, SCHEMA_VALIDATION);
     },
     validateBrokerConfigs: (image, set, after) => validateDynamicConfig(config, image, set, after),
+    validateFeatureLevel: (image) => checkEncryptionAtLevel(broker.config, image),
     tombstoneRecords: broker.remote && tombstoneRecords,
     transfer: (topicId: TopicId, partition: number, to: BrokerId, timeoutMs: number) =>
       transferLeadershipOf(cluster, topicId, { timeoutMs, forwarded: false, signal: undefined }, { partition, to }),
@@ -112,6 +107,7 @@ function openController(assemblyContext: AssemblyContext, cluster: ClusterContex
     isBusy: (brokerId: BrokerId) => assemblyContext.host.isBusy(brokerId),
     here: { brokerId: config.nodeId, peerAddress: localBroker.peerAddress, addresses: [...assemblyContext.advertised.values()] },
     identify: identifyAt,
+    peerAddresses: () => allAddresses(metadata.image, localBroker),
     leaderChanged,
     failed: broker.fatal,
   });

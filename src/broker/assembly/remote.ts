@@ -3,7 +3,6 @@
 import { must } from '../../base/assert.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { BackupPeers } from '../../gen/flotilla/v1/backup_pb.ts';
-import { BALANCER_LEVEL } from '../../metadata/feature-levels.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { ControllerContext } from '../operations/decisions.ts';
 import { notController } from '../remote/backup/backups.ts';
@@ -70,7 +69,6 @@ export function assembleTiers(
     partialRetention: broker.partialRetention,
     checkIntervalMs: () => dynamic.now.retentionCheckIntervalMs,
     async reportLoss(signal) {
-      if (metadata.image.featureLevel < BALANCER_LEVEL) return;
       const controller = hint()?.brokerId as BrokerId | undefined;
       if (controller === undefined) throw notController();
       const report = { damagedKeys: [...remote.buckets.damaged] };

@@ -5,7 +5,6 @@ import { SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import type { SchemaRegistry } from '../../registry/types.ts';
 import { SchemaIds } from '../coordinators/schemas/ids.ts';
 import { LocalLeader, type SchemasLeader } from '../coordinators/schemas/leader.ts';
-import { checkSchemasLevel } from '../coordinators/schemas/level.ts';
 import { TopicLog } from '../coordinators/schemas/log.ts';
 import { RecordChecks } from '../coordinators/schemas/record-checks.ts';
 import { TopicSubjects } from '../coordinators/schemas/topic-subjects.ts';
@@ -47,7 +46,6 @@ export function assembleSchemas(assemblyContext: AssemblyContext, hosted: Hosted
   const registry = async () => {
     if (!config.http.hasRegistry)
       throw new FlotillaError('UNSUPPORTED_VERSION', 'The schema registry is off on this broker. Set flotilla.schema.registry=on.');
-    checkSchemasLevel(metadata.image, 'The schema registry');
     opened ??= open(false);
     loaded = await opened;
     return loaded;
@@ -75,7 +73,6 @@ function createSchemasTopic(
       name: SCHEMAS_TOPIC,
       coordinated: 'schemas',
       size: () => ({ partitions: 1, replicas: REPLICAS }),
-      checkLevel: (featureLevel) => checkSchemasLevel({ featureLevel }, 'The schema registry'),
       // The topic gets its own max.message.bytes, because the default may be too small for the longest schema.
       configs: new Map([
         ['cleanup.policy', 'compact'],

@@ -11,7 +11,6 @@ import { StreamsGroupOperations } from '../coordinators/groups/operations/stream
 import { StreamsTopics } from '../coordinators/groups/operations/streams-topics.ts';
 import { TransactionOperations } from '../coordinators/transactions/operations/transactions.ts';
 import { controllerIds } from '../membership/controllers.ts';
-import { machineTooEarly } from '../membership/machine-level.ts';
 import { LEADERS_WITHIN_MS, type Readiness, readinessOf } from '../membership/readiness.ts';
 import { type ObservedComponents, observe } from '../metrics/observation.ts';
 import type { BrokerOperations } from '../operations/broker-operations.ts';
@@ -219,7 +218,6 @@ export function readinessOfComponents({ assemblyContext, hosted, quorum }: Broke
       metadataReplica: replicaState === 'leaderless' && !isStarting ? 'working' : replicaState,
       stopping: stopping(),
       awaitsUsers: awaitsInitialUsers(config.security, metadata.image),
-      heldBack: machineTooEarly(config.machine, metadata.image.featureLevel),
     });
     wasReady ||= now.ready;
     return now;

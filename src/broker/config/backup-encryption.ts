@@ -11,7 +11,7 @@ import type { BrokerConfig } from './config.ts';
 
 type StoreSettings = Pick<BrokerConfig, 'remote' | 'store'>;
 
-export type EncryptionFacts = Pick<MetadataImage, 'formedAtLevel' | 'topicIds' | 'links' | 'security'>;
+export type EncryptionFacts = Pick<MetadataImage, 'featureLevel' | 'topicIds' | 'links' | 'security'>;
 
 /** Refuses to set up a new broker whose backups would go to a bucket without a key. @throws INVALID_CONFIG. */
 export function checkEncryptionOfNewBroker(config: StoreSettings): void {
@@ -19,15 +19,22 @@ export function checkEncryptionOfNewBroker(config: StoreSettings): void {
 }
 
 /**
- * Refuses backups without a key, with two exceptions. A cluster of an earlier release continues its backups (`hasBackups`), because it
+ * Refuses backups without a key, with two exceptions. Below feature level 18, a cluster continues its backups (`hasBackups`), because it
  * must not lose them in an upgrade. And a cluster that stores no password may use a folder, which only the brokers' user can read.
  * @throws INVALID_CONFIG.
  */
 export function checkEncryption(config: StoreSettings, image: EncryptionFacts, hasBackups: boolean): void {
-  if (config.store.encryption !== 'unset') return;
-  const isOfEarlierRelease = (image.formedAtLevel ?? 0) < SAFE_DEFAULTS_LEVEL;
-  const isAllowed = isOfEarlierRelease ? hasBackups : usesFolder(config) && !mayHavePasswords(image);
-  if (!isAllowed) throw missingKeyError();
+  if (lacksKey(config, image) && !(hasBackups && image.featureLevel < SAFE_DEFAULTS_LEVEL)) throw missingKeyError();
+}
+
+/** Refuses the image's feature level if it would stop the cluster's scheduled backups. @throws FEATURE_UPDATE_FAILED. */
+export function checkEncryptionAtLevel(config: StoreSettings, image: EncryptionFacts): void {
+  if (config.remote.backupIntervalMs === 0 || !lacksKey(config, image)) return;
+  throw new FlotillaError('FEATURE_UPDATE_FAILED', `Level ${image.featureLevel} would stop the backups. ${missingKeyError().message}`);
+}
+
+function lacksKey(config: StoreSettings, image: EncryptionFacts): boolean {
+  return config.store.encryption === 'unset' && (!usesFolder(config) || mayHavePasswords(image));
 }
 
 export function missingKeyError(): FlotillaError {

@@ -2,14 +2,13 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { isSystemTopic } from '../../base/internal-topics.ts';
 import { BACKUP_ENABLE } from '../../contracts/restore.ts';
-import { BALANCER_LEVEL } from '../../metadata/feature-levels.ts';
 
 /**
  * Returns true if a topic stays out of backups. `isBackedUp` is its effective flotilla.backup.enable. The setting does not count for
- * Flotilla's own topics, which every restore needs, nor below feature level 17, where a backup cannot record what it left out.
+ * Flotilla's own topics, which every restore needs.
  */
-export function isExcludedFromBackups(topic: string, isBackedUp: boolean, featureLevel: number): boolean {
-  return !isBackedUp && !isSystemTopic(topic) && featureLevel >= BALANCER_LEVEL;
+export function isExcludedFromBackups(topic: string, isBackedUp: boolean): boolean {
+  return !isBackedUp && !isSystemTopic(topic);
 }
 
 /** Returns true if `text`, a value of flotilla.backup.enable, keeps a topic in backups. Anything but `false` does. */

@@ -1,15 +1,15 @@
 /** The settings of the balancer (docs/operations/balancing.md). */
-import { BALANCER_MODE, type BalancerMode, balancerModes } from '../../base/balancer-status.ts';
+import { BALANCER_MODE, type BalancerMode, balancerModes, DEFAULT_BALANCER_MODE } from '../../base/balancer-status.ts';
 import type { ConfigKey } from './value.ts';
 
 export const balancerKeys = [
   {
     key: BALANCER_MODE,
     type: 'enum',
-    default: 'auto',
-    values: [...balancerModes, 'auto'],
+    default: DEFAULT_BALANCER_MODE,
+    values: balancerModes,
     dynamic: true,
-    doc: 'What the balancer does by itself. repair: it restores lost replicas, spreads replicas over racks and machines, and relieves full disks. full: it also evens out the brokers. off: it only empties decommissioned brokers. auto: full, or repair in a cluster that was formed before the balancer existed.',
+    doc: 'What the balancer does by itself. repair: it restores lost replicas, spreads replicas over racks and machines, and relieves full disks. full: it also evens out the brokers. off: it only empties decommissioned brokers.',
   },
   {
     key: 'flotilla.balancer.settle.ms',
@@ -32,7 +32,7 @@ export const balancerKeys = [
 
 /** The settings of the balancer, which moves replicas. `settleMs` is `flotilla.balancer.settle.ms`. */
 export interface BalancerConfig {
-  /** The configured mode. Undefined if the setting is `auto`, where the mode depends on how the cluster was formed. */
+  /** The configured mode. Undefined if it is not set. */
   readonly mode: BalancerMode | undefined;
   readonly settleMs: number;
   readonly bytesPerSecond: number;
@@ -40,8 +40,12 @@ export interface BalancerConfig {
 
 type BalancerKey = (typeof balancerKeys)[number]['key'];
 
-export function balancerConfig(values: { number(key: BalancerKey): number; text(key: BalancerKey): string | undefined }): BalancerConfig {
-  const mode = values.text(BALANCER_MODE);
+export function balancerConfig(
+  values: { number(key: BalancerKey): number; text(key: BalancerKey): string | undefined },
+  settings: readonly { readonly key: string; readonly source: string }[],
+): BalancerConfig {
+  const isSet = settings.some(({ key, source }) => key === BALANCER_MODE && source !== 'default');
+  const mode = isSet ? values.text(BALANCER_MODE) : undefined;
   return {
     mode: balancerModes.find((each) => each === mode),
     settleMs: values.number('flotilla.balancer.settle.ms'),

@@ -11,7 +11,6 @@ import { checkEncryption, type EncryptionFacts } from './backup-encryption.ts';
 import { applyLayers, type BrokerConfig, refuseZeroRetention, zeroRetention } from './config.ts';
 import { brokerKeys } from './keys.ts';
 import { unknownBrokerKey } from './names.ts';
-import { checkValuesLevel } from './parity-values.ts';
 import type { ConfigLayer } from './sources.ts';
 import { newTieringConflicts, refuseWithoutStore, type TopicSettings } from './tiering-rules.ts';
 import { type TopicConfig, validateTopicConfig } from './topic-config.ts';
@@ -49,13 +48,12 @@ export function checkDynamic(key: string, value: string): void {
  */
 export function validateDynamicConfig(
   config: BrokerConfig,
-  image: Pick<MetadataImage, 'brokerConfigs' | 'brokers' | 'topics' | 'featureLevel'> & EncryptionFacts,
+  image: Pick<MetadataImage, 'brokerConfigs' | 'brokers' | 'topics'> & EncryptionFacts,
   set: Readonly<Record<string, string>>,
   after: BrokerConfigs,
 ): void {
-  const { brokerConfigs, brokers, topics, featureLevel } = image;
+  const { brokerConfigs, brokers, topics } = image;
   for (const [key, value] of Object.entries(set)) checkDynamic(key, value);
-  checkValuesLevel(featureLevel, Object.entries(set));
   const retention = set['log.retention.ms'];
   if (retention !== undefined) refuseZeroRetention(applyLayers(config, [['cluster', new Map([['log.retention.ms', retention]])]]));
   const configured = [...topics.values()].filter(({ configs }) => configs.size > 0);

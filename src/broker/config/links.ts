@@ -123,9 +123,7 @@ const parsed = new WeakMap<ReadonlyMap<string, string>, LinkSettings>();
 
 /** Parses a link's settings. The result is cached, so the same map gives the same object. @throws INVALID_CONFIG. */
 export function linkSettingsOf({ configs }: { readonly configs: ReadonlyMap<string, string> }): LinkSettings {
-  const settings = parsed.get(configs) ?? parse(configs);
-  parsed.set(configs, settings);
-  return settings;
+  return parsed.getOrInsertComputed(configs, () => parse(configs));
 }
 
 function parse(configs: ReadonlyMap<string, string>): LinkSettings {

@@ -4,7 +4,6 @@
  */
 import { isSystemTopic, OFFSETS_TOPIC, SCHEMAS_TOPIC, TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import { BACKUP_ENABLE } from '../../contracts/restore.ts';
-import { SCHEMAS_LEVEL, TRANSACTIONS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataImage, TopicImage } from '../../metadata/image.ts';
 import type { BrokerConfig } from './config.ts';
 import { effectiveTopicConfig } from './dynamic-config.ts';
@@ -27,7 +26,7 @@ export interface ProtectedTopic {
   /** What the topic contains, as a noun phrase for error messages. */
   readonly holds: string;
   /** Whether the feature that owns the topic is on. If not, the name belongs to an ordinary topic. */
-  readonly isInUse: (config: BrokerConfig, image: MetadataImage) => boolean;
+  readonly isInUse: (config: BrokerConfig) => boolean;
   /** The number of partitions that a client may create it with. If not set, only brokers create it. The number never changes. */
   readonly partitions?: number;
   readonly settings: readonly NeededSetting[];
@@ -91,14 +90,14 @@ export const protectedTopics: readonly ProtectedTopic[] = [
   {
     name: TRANSACTIONS_TOPIC,
     holds: 'the state of all transactions',
-    isInUse: (_, { featureLevel }) => featureLevel >= TRANSACTIONS_LEVEL,
+    isInUse: () => true,
     ...stateMachineLog,
     instead: 'Use flotilla txn abort to end a transaction.',
   },
   {
     name: SCHEMAS_TOPIC,
     holds: 'the schemas that records refer to',
-    isInUse: ({ http }, { featureLevel }) => http.hasRegistry && featureLevel >= SCHEMAS_LEVEL,
+    isInUse: ({ http }) => http.hasRegistry,
     partitions: 1,
     settings: compactedRecords,
     // Clients may produce to the topic only until the registry first stores a schema in it. Before that, a tool may copy another registry's

@@ -170,8 +170,7 @@ function readOthers(layers: readonly ConfigLayer[], isGiven: (key: string) => bo
 }
 
 function append(groups: Map<string, string[]>, explanation: string, name: string): void {
-  const names = groups.get(explanation) ?? [];
-  groups.set(explanation, names);
+  const names = groups.getOrInsert(explanation, []);
   if (!names.includes(name)) names.push(name);
 }
 

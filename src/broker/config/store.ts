@@ -1,6 +1,5 @@
 /** The broker settings for the object store's server, login and encryption. */
 import { fromBase64 } from '../../base/base64.ts';
-import { hex } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { Secret } from '../../base/secret.ts';
 import type { StoreSettings } from '../../base/store-settings.ts';
@@ -143,13 +142,13 @@ function serverSideEncryption(text: SettingText): Pick<StoreSettings, 'sseAlgori
 function encryptionKey(given: string, at: number): Secret {
   const text = given.trim();
   const isHex = /^(?:[\da-f]{2})+$/i.test(text);
-  const bytes = isHex ? Uint8Array.from(text.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16)) : fromBase64(text);
+  const bytes = isHex ? Uint8Array.fromHex(text) : fromBase64(text);
   const name = `Key ${at + 1} of flotilla.remote.storage.encryption.keys`;
   const advice = 'Make one with `openssl rand -base64 32`.';
   if (bytes?.length !== KEY_BYTES) refuse(`${name} is not ${KEY_BYTES} bytes in base64 or hex. ${advice}`);
   const isText = bytes.every((byte) => byte >= 0x20 && byte < 0x7f);
   if (isText || new Set(bytes).size < KEY_BYTES / 2) refuse(`${name} is not random, so it can be guessed. ${advice}`);
-  return new Secret(hex(bytes));
+  return new Secret(bytes.toHex());
 }
 
 function refuse(message: string): never {

@@ -20,8 +20,6 @@ export interface Coordinator extends HostedMachine {
 export interface CoordinatorHostOptions<C extends Coordinator> {
   /** The topic whose partitions hold the coordinators' logs. */
   readonly topic: string;
-  /** The feature level from which the topic holds coordinators. Below it, a topic with that name is an ordinary topic. Default: 0. */
-  readonly since?: number;
   /** The kind of resource that is coordinated, for messages: `group`. */
   readonly coordinated: string;
   readonly metadata: MetadataView;
@@ -65,8 +63,7 @@ export class CoordinatorHost<C extends Coordinator> {
 
   /** Opens the state machine for a replica. Returns undefined if the replica belongs to another topic. */
   async machineOf(topic: string, partition: number): Promise<HostedMachine | undefined> {
-    const { since = 0, metadata } = this.#options;
-    if (topic !== this.#options.topic || metadata.image.featureLevel < since) return undefined;
+    if (topic !== this.#options.topic) return undefined;
     const coordinator = await this.#options.open(partition);
     return {
       records: coordinator.records,

@@ -30,8 +30,6 @@ export interface CoordinatorTopicSettings {
   readonly coordinated: string;
   /** The configured size, read on each use. The topic has fewer replicas while there are too few machines. */
   readonly size: () => { readonly partitions: number; readonly replicas: number };
-  /** Checks the feature level. @throws UNSUPPORTED_VERSION if some broker might not understand the topic's log */
-  readonly checkLevel: (featureLevel: number) => void;
   /** The topic's settings. Default: those for a state machine's log. */
   readonly configs?: ReadonlyMap<string, string>;
 }
@@ -75,7 +73,7 @@ export class CoordinatorTopic {
     return this.#addingReplicas.stop();
   }
 
-  /** Returns the topic, creating it if necessary. @throws COORDINATOR_NOT_AVAILABLE, UNSUPPORTED_VERSION. */
+  /** Returns the topic, creating it if necessary. @throws COORDINATOR_NOT_AVAILABLE. */
   async ready(): Promise<TopicImage> {
     const known = this.#topic;
     if (known !== undefined) return known;
@@ -108,9 +106,8 @@ export class CoordinatorTopic {
 
   async #create(): Promise<void> {
     const { controller, metadata, environment, requestTimeoutMs, log } = this.#context;
-    const { name, size, checkLevel, configs = TOPIC_CONFIGS } = this.#settings;
+    const { name, size, configs = TOPIC_CONFIGS } = this.#settings;
     const { image } = metadata;
-    checkLevel(image.featureLevel);
     const live = liveMachines(image);
     const expected = this.#context.voters.filter((brokerId) => !image.brokers.has(brokerId));
     const registered = [...image.brokers.values()].filter(({ roles }) => roles.broker);

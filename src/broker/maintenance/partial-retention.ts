@@ -1,9 +1,3 @@
-/**
- * Decides when retention deletes a part of a segment. It normally waits for whole segments, which cost nothing to drop. But a segment can
- * be far larger than its partition's limit, and on a full disk no record arrives that would end it.
- */
-import { BALANCER_LEVEL } from '../../metadata/feature-levels.ts';
-import type { MetadataView } from '../../metadata/image.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import { MIN_FREED_BYTES, MIN_URGENTLY_FREED_BYTES } from '../../storage/log/splitter.ts';
 import type { Partition } from '../partition/partition.ts';
@@ -20,15 +14,14 @@ const REPORTED_SLICES = 32;
 /**
  * When retention may delete a part of a segment, which requires copying the rest.
  *
- * - `never`: the cluster's feature level does not allow it yet.
+ * - `never`: only whole segments are deleted.
  * - `if-mostly-expired`: only if that at least halves the log, which bounds the copying.
  * - `urgently`: even for a smaller gain, because the disk of a replica is nearly full.
  */
 export type PartialRetention = 'never' | 'if-mostly-expired' | 'urgently';
 
 /** Returns whether, at this moment, retention may delete a part of a segment of this partition. */
-export function partialRetentionOf(metadata: MetadataView, host: Pick<RaftHost, 'lacksRoom'>, { replica }: Partition): PartialRetention {
-  if (metadata.image.featureLevel < BALANCER_LEVEL) return 'never';
+export function partialRetentionOf(host: Pick<RaftHost, 'lacksRoom'>, { replica }: Partition): PartialRetention {
   const { voters, outgoing, learners } = replica.configuration;
   return [...voters, ...outgoing, ...learners].some(({ brokerId }) => host.lacksRoom(brokerId)) ? 'urgently' : 'if-mostly-expired';
 }

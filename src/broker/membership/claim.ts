@@ -84,10 +84,7 @@ function registeredIn(responses: ReadonlyMap<string, Answer>, clusterId: Cluster
   return [...responses.values()].flatMap(({ cluster, registered }) => (cluster?.clusterId === clusterId ? (registered ?? []) : []));
 }
 
-/**
- * Whether another process reports the same directory. A process of an older release reports no incarnation, so it always counts as another
- * process.
- */
+/** Whether another process reports the same directory. */
 function isOtherProcess(response: Answer, { brokerId, directoryId, clusterId, incarnation }: DirectoryIdentity): boolean {
   const isSameDirectory =
     response.brokerId === brokerId && response.directoryId === directoryId && response.cluster?.clusterId === clusterId;

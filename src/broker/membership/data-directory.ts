@@ -1,29 +1,22 @@
 /** Locks a broker's data directory and, if the directory is empty, forms or joins a cluster. */
-import { create } from '@bufbuild/protobuf';
 import type { Disk, DiskLock, Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
-import type { BrokerId, ClusterId, DirectoryId, ReplicaId } from '../../base/ids.ts';
-import {
-  ClusterFormation,
-  type DirectoryIdentity,
-  type FormedCluster,
-  IDENTIFY_TIMEOUT_MS,
-  type RegisteredProcess,
-} from '../../controller/formation.ts';
-import { IdentifyRequestSchema, type IdentifyResponse, IdentifyResponseSchema, Raft } from '../../gen/flotilla/v1/raft_pb.ts';
-import { type Connect, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { DirectoryId } from '../../base/ids.ts';
+import { ClusterFormation, type FormedCluster } from '../../controller/formation.ts';
+import type { Connect } from '../../rpc/types.ts';
 import {
   type DirectoryContext,
   formatDirectory,
   type DirectoryIdentity as Identity,
   initDirectory,
   isNewCopy,
-  metadataReplicaOf,
   readDirectory,
 } from '../../storage/directory/identity.ts';
 import { rejectKafkaDirectory } from '../../storage/directory/kafka.ts';
 import { checkEncryptionOfNewBroker } from '../config/backup-encryption.ts';
 import { type BrokerConfig, refuseZeroRetention, zeroRetention } from '../config/config.ts';
+import { checkCanJoin } from './floor.ts';
+import { identify } from './identify.ts';
 
 export interface DataDirectoryOptions {
   readonly config: BrokerConfig;
@@ -45,7 +38,7 @@ export interface DataDirectory {
   readonly identity: () => Identity;
 }
 
-/** Locks and initializes the directory. Throws DATA_DIRECTORY. */
+/** Locks and initializes the directory. Throws DATA_DIRECTORY, or UNSUPPORTED_VERSION if this release cannot join the cluster. */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const { config, disk, crc32, environment } = options;
   const path = config.dataDirectory;
@@ -59,6 +52,7 @@ export async function openDataDirectory(options: DataDirectoryOptions): Promise<
   const lock = await disk.lock(path);
   try {
     await checkSettingsFor(access, config, (reason) => options.log.warn('config.no-retention', { reason }));
+    await checkCanJoin(options, await readDirectory(access));
     const owner = { brokerId: config.nodeId, clusterId: config.clusterId, random: environment };
     identity = await initDirectory(access, owner);
     const { directoryId, clusterId } = identity;
@@ -108,81 +102,4 @@ async function makeDirectory(disk: Disk, path: string): Promise<void> {
     const what = `Cannot create the data directory ${path}: ${sentenceOf(error)} Create it and make it writable for this user, or set log.dir to another directory.`;
     throw new FlotillaError('DATA_DIRECTORY', what, { cause: error });
   }
-}
-
-/** The caller of Raft.Identify. */
-export type Requester = Pick<DirectoryIdentity, 'brokerId' | 'directoryId'>;
-
-/**
- * Serves Raft.Identify, which returns this directory's identity and the requesting broker's registration. It answers from memory, so that a
- * failing or stalled disk cannot block it. A process that does not answer counts as gone, and a copy of its directory could then start
- * beside it.
- */
-export function identifyHandler(
-  { formation, identity }: Pick<DataDirectory, 'formation' | 'identity'>,
-  registered: (requester: Requester) => RegisteredProcess | undefined,
-): [string, UnaryHandler] {
-  return unaryHandler(Raft.method.identify, async (request) => {
-    const requester = { brokerId: request.brokerId as BrokerId, directoryId: request.directoryId as DirectoryId };
-    return toWire({
-      ...formation.answer(requester),
-      quorumGeneration: metadataReplicaOf(identity()).generation,
-      incarnation: identity().incarnation,
-      registered: registered(requester),
-    });
-  });
-}
-
-/** Asks a broker for its identity. */
-export async function identify(
-  connect: Connect,
-  address: string,
-  requester: Requester,
-  timeoutMs = IDENTIFY_TIMEOUT_MS,
-): Promise<DirectoryIdentity> {
-  const channel = connect(address);
-  try {
-    const { brokerId, directoryId } = requester;
-    const request = create(IdentifyRequestSchema, { brokerId, directoryId });
-    return fromWire(await channel.unary(Raft.method.identify, request, { timeoutMs }));
-  } finally {
-    channel.close();
-  }
-}
-
-function toWire(identity: DirectoryIdentity): IdentifyResponse {
-  const { brokerId, directoryId, cluster, quorumGeneration = 0, incarnation = 0, registered } = identity;
-  const voters = (cluster?.voters ?? []).map((voter) => ({
-    $typeName: 'flotilla.v1.VoterIdentity' as const,
-    replicaId: BigInt(voter.replicaId),
-    brokerId: voter.brokerId,
-    directoryId: voter.directoryId,
-  }));
-  return create(IdentifyResponseSchema, {
-    brokerId,
-    directoryId,
-    clusterId: cluster?.clusterId ?? '',
-    voters,
-    quorumGeneration,
-    incarnation: BigInt(incarnation),
-    ...(registered && { registered: { incarnation: BigInt(registered.incarnation), peerAddress: registered.peerAddress } }),
-  });
-}
-
-function fromWire(response: IdentifyResponse): DirectoryIdentity {
-  const voters = response.voters.map((voter) => ({
-    replicaId: Number(voter.replicaId) as ReplicaId,
-    brokerId: voter.brokerId as BrokerId,
-    directoryId: voter.directoryId as DirectoryId,
-  }));
-  const cluster: FormedCluster | undefined = response.clusterId === '' ? undefined : { clusterId: response.clusterId as ClusterId, voters };
-  const { quorumGeneration, registered } = response;
-  return {
-    brokerId: response.brokerId as BrokerId,
-    directoryId: response.directoryId as DirectoryId,
-    cluster,
-    quorumGeneration,
-    incarnation: Number(response.incarnation),
-    registered: registered && { incarnation: Number(registered.incarnation), peerAddress: registered.peerAddress },
-  };
 }

@@ -8,7 +8,6 @@ import { messageOf } from '../../base/errors.ts';
 import { type BrokerId, decodeGroupKey, type TopicId } from '../../base/ids.ts';
 import { withTimeout } from '../../base/timeout.ts';
 import type { Controller, LaggingReport } from '../../controller/types.ts';
-import { KAFKA_PARITY_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataDelta, MetadataView, PartitionImage } from '../../metadata/image.ts';
 import { sameLagging } from '../../metadata/lagging.ts';
 import type { RaftHost, Replica } from '../../raft/types.ts';
@@ -84,8 +83,7 @@ export class LagReports {
   }
 
   async #round(): Promise<void> {
-    const { metadata, environment, log } = this.#options;
-    if (metadata.image.featureLevel < KAFKA_PARITY_LEVEL) return;
+    const { environment, log } = this.#options;
     const lagging = this.#differences();
     if (lagging.length === 0) return;
     try {

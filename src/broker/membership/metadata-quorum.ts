@@ -31,7 +31,7 @@ import type { BrokerConfig } from '../config/config.ts';
 import type { OutdatedCopy } from '../partition/outdated-copy.ts';
 import { until } from '../time/image-wait.ts';
 import { allAddresses, configuredAddresses, controllerAddresses, type LocalBroker } from './controllers.ts';
-import { identify } from './data-directory.ts';
+import { identify } from './identify.ts';
 import type { MetadataReplicaState } from './readiness.ts';
 import { StoredAddresses } from './stored-addresses.ts';
 

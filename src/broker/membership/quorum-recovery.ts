@@ -11,7 +11,6 @@ import { must } from '../../base/assert.ts';
 import type { Disk, DiskLock, Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, METADATA_GROUP, type ReplicaId } from '../../base/ids.ts';
-import { OPERATIONS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { metadataMachine } from '../../metadata/machine.ts';
 import { type MetadataRecord, metadataCodec } from '../../metadata/records.ts';
@@ -61,7 +60,7 @@ export interface Survivor {
   /** The highest index that is known to be committed. */
   readonly commitIndex: number;
   /** False if part of the write-ahead log is corrupt and the entries after it are lost. */
-  readonly whole: boolean;
+  readonly intact: boolean;
   readonly controllers: readonly BrokerId[];
   readonly topics: number;
 }
@@ -121,7 +120,7 @@ export class StoppedController {
       lastIndex: index,
       lastTerm: term,
       commitIndex: Math.max(opened.hardState.commit, opened.log.lastIndex),
-      whole: opened.whole,
+      intact: opened.whole,
       controllers: (image.controllers?.voters ?? identity.controllerVoters ?? []).map(({ brokerId }) => brokerId),
       topics: image.topics.size,
     };
@@ -148,8 +147,6 @@ export class StoppedController {
     const last = lastOf(this.#opened);
     const own = { replicaId, brokerId, directoryId };
     const records: MetadataRecord[] = [
-      // Raise the feature level if needed, so that every broker that joins from now on understands these records.
-      { type: 'featureLevel', level: Math.max(this.#image.featureLevel, OPERATIONS_LEVEL) },
       {
         type: 'quorumRecovered',
         generation,

@@ -3,6 +3,7 @@
  * next.
  */
 import type { BrokerId } from '../../base/ids.ts';
+import { isBelowFloor } from '../../metadata/feature-levels.ts';
 import type { BrokerRegistration, MetadataImage } from '../../metadata/image.ts';
 
 export interface Readiness {
@@ -27,7 +28,7 @@ const METADATA_REASONS: Readonly<Record<Exclude<MetadataReplicaState, 'working'>
 
 export interface ReadinessInput {
   /** The broker's metadata. Undefined if the cluster has not formed or this broker does not follow its metadata yet. */
-  readonly image: Pick<MetadataImage, 'brokers'> | undefined;
+  readonly image: Pick<MetadataImage, 'brokers' | 'featureLevel'> | undefined;
   readonly brokerId: BrokerId;
   readonly incarnation: number;
   /** The number of local replicas that are neither open nor known to be broken. */
@@ -39,8 +40,6 @@ export interface ReadinessInput {
   readonly stopping: boolean;
   /** True if the cluster has not created the configured initial users yet, so that no user can log in. */
   readonly awaitsUsers?: boolean;
-  /** The reason that the broker does not try to register. */
-  readonly heldBack?: string | undefined;
 }
 
 /**
@@ -55,11 +54,12 @@ export const LEADERS_WITHIN_MS = 60_000;
  * broker replaces that replica.
  */
 export function readinessOf(input: ReadinessInput): Readiness {
-  const { image, brokerId, incarnation, opening, leaderless, stopping, awaitsUsers, heldBack, metadataReplica = 'working' } = input;
+  const { image, brokerId, incarnation, opening, leaderless, stopping, awaitsUsers, metadataReplica = 'working' } = input;
   const reasons: string[] = [];
   if (stopping) reasons.push('it is stopping');
   if (image === undefined) reasons.push('it has not joined its cluster (a new cluster forms when all its controllers respond)');
-  else if (heldBack !== undefined) reasons.push(heldBack);
+  else if (isBelowFloor(image))
+    reasons.push(`its metadata is at feature level ${image.featureLevel} (it is migrated once most controllers run this release)`);
   else reasons.push(...registrationProblems(image.brokers.get(brokerId), incarnation));
   if (awaitsUsers === true) reasons.push('the cluster has not created its flotilla.initial.users yet');
   if (metadataReplica !== 'working') reasons.push(`its replica of the metadata log ${METADATA_REASONS[metadataReplica]}`);

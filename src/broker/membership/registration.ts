@@ -9,13 +9,11 @@ import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import { withTimeout } from '../../base/timeout.ts';
 import type { BrokerHeartbeat, Controller, RegisterBroker, UsageReport } from '../../controller/types.ts';
-import { FEATURE_LEVEL, MACHINES_LEVEL } from '../../metadata/feature-levels.ts';
+import { FEATURE_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { Partitions } from '../partition/partitions.ts';
-import { until } from '../time/image-wait.ts';
 import { leaderLoad } from './leader-load.ts';
-import { machineTooEarly } from './machine-level.ts';
 
 /** The maximum number of leaderships per heartbeat. The rest follow immediately in the next one. */
 export const MAX_REPORTED_LEADERS = 10_000;
@@ -32,14 +30,11 @@ export const GATHER_MS = 200;
 
 const FIRST_RETRY_MS = 50;
 const MAX_RETRY_MS = 2000;
-/** How long to wait for the required feature level. A broker that replays the metadata log from its start sees older levels first. */
-const FEATURE_LEVEL_WAIT_MS = 3000;
 
 /** Log events for refusals that need an operator, by error code. Each is logged once as an error, and the request is retried. */
 const REFUSALS: ReadonlyMap<string, string> = new Map([
   ['DUPLICATE_BROKER_REGISTRATION', 'broker.duplicate'],
   ['INVALID_CONFIG', 'broker.address-taken'],
-  ['UNSUPPORTED_VERSION', 'broker.machine-too-early'],
 ]);
 
 export interface RegistrationOptions {
@@ -185,7 +180,6 @@ export class Registration {
     const { registration, controller, environment, requestTimeoutMs } = this.#options;
     const stopped = this.#stop.signal;
     if (!this.#registered) {
-      if (registration.machine !== undefined) await this.#untilMachinesCount(registration.machine);
       await withTimeout(environment, requestTimeoutMs, stopped, 'registering with the controller', (signal) =>
         controller.registerBroker(registration, signal),
       );
@@ -202,21 +196,6 @@ export class Registration {
     if (heartbeat.usage === this.#usage) this.#usage = undefined;
     for (const [partition, epoch] of reported) if (partition.leaderEpoch === epoch) this.#unreported.delete(partition);
     if (reported.length === MAX_REPORTED_LEADERS) this.#changed = true;
-  }
-
-  /**
-   * Waits until the cluster's feature level is high enough to store `broker.machine`. The broker checks this itself, because a controller
-   * of an older release would register it and ignore the machine.
-   */
-  async #untilMachinesCount(machine: string): Promise<void> {
-    const { metadata, environment } = this.#options;
-    const wait = (signal: AbortSignal) => until(metadata, ({ featureLevel }) => featureLevel >= MACHINES_LEVEL, signal);
-    try {
-      await withTimeout(environment, FEATURE_LEVEL_WAIT_MS, this.#stop.signal, 'waiting for the feature level', wait);
-    } catch (error) {
-      const reason = machineTooEarly(machine, metadata.image.featureLevel);
-      throw reason === undefined ? error : new FlotillaError('UNSUPPORTED_VERSION', `${reason}.`);
-    }
   }
 
   #compose(): { heartbeat: BrokerHeartbeat; reported: readonly (readonly [Partition, number])[] } {

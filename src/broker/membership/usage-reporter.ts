@@ -94,8 +94,7 @@ export class UsageReporter {
     const topics = new Map<TopicId, { topicId: TopicId; partitions: number[]; bytes: number[]; endOffsets: number[] }>();
     for (const partition of partitions.all()) {
       const { topicId, replica } = partition;
-      const topic = topics.get(topicId) ?? { topicId, partitions: [], bytes: [], endOffsets: [] };
-      topics.set(topicId, topic);
+      const topic = topics.getOrInsertComputed(topicId, () => ({ topicId, partitions: [], bytes: [], endOffsets: [] }));
       topic.partitions.push(partition.partition);
       topic.bytes.push(replica.log.sizeBytes);
       topic.endOffsets.push(replica.nextOffset);

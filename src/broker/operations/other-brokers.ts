@@ -119,11 +119,11 @@ export interface LeaderLogDescription {
   /** The split between disk and bucket. Set if the partition uses the object store. */
   readonly tiers?: PartitionTiers | undefined;
   readonly inSync: readonly number[];
-  /** The traffic on the partition. Undefined if the leader runs an older release. */
+  /** The traffic on the partition. */
   readonly load: LedLoad | undefined;
   /** The sizes of the log's segments. Empty unless requested. */
   readonly segments: readonly SegmentSize[];
-  /** The effect of the assumed change. Undefined if there is none, or the leader runs an older release. */
+  /** The effect of the assumed change. Undefined if there is none. */
   readonly effect?: ChangeEffect | undefined;
   /** Set while the partition is a mirror, which lasts until its leader has carried out the topic's promotion. */
   readonly isMirror?: true;

@@ -25,7 +25,7 @@ export class SchemaOperations {
   readonly #context: BrokerContext;
   readonly #registry: () => Promise<SchemaRegistry>;
 
-  /** `registry` rejects with UNSUPPORTED_VERSION while it is off, or the feature level is too low. */
+  /** `registry` rejects with UNSUPPORTED_VERSION while it is off. */
   constructor(context: BrokerContext, registry: () => Promise<SchemaRegistry>) {
     this.#context = context;
     this.#registry = registry;

@@ -5,7 +5,6 @@
  */
 
 import { must } from '../../base/assert.ts';
-import { hex } from '../../base/bytes.ts';
 import { forgetOldest } from '../../base/cache.ts';
 import { release, retain } from '../../base/counted-buffers.ts';
 import { type Environment, randomBelow } from '../../base/environment.ts';
@@ -71,7 +70,7 @@ export class KeySketch {
     this.#records++;
     if (key === null) return;
     const start = key.subarray(0, MAX_KEY_BYTES);
-    const id = key.length <= MAX_KEY_BYTES ? hex(start) : `${hex(start)}-${key.length}-${murmur2(key)}`;
+    const id = key.length <= MAX_KEY_BYTES ? start.toHex() : `${start.toHex()}-${key.length}-${murmur2(key)}`;
     const known = this.#counted.get(id);
     if (known !== undefined) {
       known.count++;

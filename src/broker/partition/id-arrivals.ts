@@ -4,7 +4,6 @@
  */
 import type { Inspection } from '../../base/compute.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { JOBS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { JobIds } from '../../queue/ids/job-ids.ts';
 import { BLOCK_OFFSETS } from '../../queue/ids/offset-set.ts';
 import { precisionOf } from '../../queue/ids/window.ts';
@@ -66,8 +65,8 @@ export class IdArrivals {
 
   /**
    * Checks a batch's job ids against the topic's limits, and proposes its arrival time if needed. Call it just before the batch is
-   * proposed. `clock` is undefined below the feature level of job ids.
-   * @throws UNSUPPORTED_VERSION, INVALID_RECORD, and the errors of Replica.propose.
+   * proposed.
+   * @throws INVALID_RECORD, and the errors of Replica.propose.
    */
   admit(
     { jobIds = 0, hasInvalidJobId }: Pick<Inspection, 'jobIds' | 'hasInvalidJobId'>,
@@ -76,10 +75,7 @@ export class IdArrivals {
   ): void {
     const { topic, replica, idSettings, state } = this.#partition;
     if (idSettings.jobIdWindowMs === 0) return;
-    if (clock === undefined) {
-      const remedy = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
-      throw new FlotillaError('UNSUPPORTED_VERSION', `Job ids (${JOB_ID_HEADER}) need feature level ${JOBS_LEVEL}. ${remedy}`);
-    }
+    if (clock === undefined) throw refusal(`Only the records of producers can have the header ${JOB_ID_HEADER}.`);
     if (hasInvalidJobId) throw refusal(`The header ${JOB_ID_HEADER} must have 1 to ${MAX_JOB_ID_BYTES} bytes.`);
     if (idSettings.compacts) {
       const remedy = 'Alter cleanup.policy, or set flotilla.job.id.window.ms=0 to ignore ids.';

@@ -360,11 +360,11 @@ export class Partition implements Participant {
     return mayBeSharedId?.(producerId) ? ifSameRecords(this.replica, original, batch, result) : result;
   }
 
-  #checkContent(batch: Uint8Array, inspection: Inspection, { refusal, hasQueues }: ProduceOptions): void {
+  #checkContent(batch: Uint8Array, inspection: Inspection, { refusal }: ProduceOptions): void {
     if (refusal !== undefined) throw refusal;
     const nowMs = this.#environment.wallMs();
     checkRecords(batch, inspection, nowMs, this.#config, this.topic);
-    if (hasQueues) checkSchedule(inspection, nowMs, this.retention.retentionMs, this.topic);
+    checkSchedule(inspection, nowMs, this.retention.retentionMs, this.topic);
     if (this.#config.timestampType !== 'LogAppendTime') stampNewestTime(batch, inspection, nowMs, this.#crc32c);
   }
 
@@ -374,12 +374,12 @@ export class Partition implements Participant {
   }
 
   #appendChecked(batch: Uint8Array, header: BatchHeader, options: ProduceOptions, inspection: Inspection): Promise<ProduceResult> {
-    const { acks, deadlineMs, hasQueues } = options;
+    const { acks, deadlineMs } = options;
     const { leaderEpoch } = this;
     const appendTime = this.#config.timestampType === 'LogAppendTime';
     this.noteAppend(appendTime ? this.#environment.wallMs() : inspection.oldestTimestamp);
     if (inspection.jobIds !== undefined) this.idArrivals.admit(inspection, header.recordCount, options.idClock);
-    if (hasQueues && inspection.schedule !== undefined) {
+    if (inspection.schedule !== undefined) {
       this.#holds ??= new RetentionHolds(this.replica);
       this.#holds.hold(inspection.schedule.deliverAtMs, this.#environment.wallMs(), this.state.mirror?.generation);
     }

@@ -22,9 +22,7 @@ export interface ProduceOptions {
    * about batches that look like duplicates. Default: every id has one producer.
    */
   readonly mayBeSharedId?: ((producerId: number) => boolean) | undefined;
-  /** True if the cluster supports queues, so that a record's requested delivery time is checked and honoured. Default: false. */
-  readonly hasQueues?: boolean | undefined;
-  /** The clock for the arrival times of job ids. Set if the cluster's feature level supports job ids. */
+  /** The clock for the arrival times of job ids. A batch that has any needs it. */
   readonly idClock?: IdClock | undefined;
   /** The result of inspecting the batch. If not set, the partition inspects it on the event loop. */
   readonly inspection?: Inspection | undefined;

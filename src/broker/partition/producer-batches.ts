@@ -5,7 +5,6 @@
  *   i16 producerEpoch, i32 firstSequence, i32 lastSequence, i64 baseOffset, i64 nextOffset
  *
  * A first row with epoch -1 is not a batch. Its firstSequence is the `joinedAt` of the batches of the newest epoch, and the rest is 0.
- * Releases that do not know such a row take it for a batch of an older epoch, and so ignore it.
  */
 import { readInt16, readInt32, readInt64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
 

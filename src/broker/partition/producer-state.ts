@@ -9,8 +9,6 @@
  *   5  the record of each (producer-batches.ts): the packed ones, and then the others from the least to the most recently appended
  *      version 2 only: the transactions (transaction-state.ts)
  *      only if anything is packed, a trailer (producer-table.ts): for the producers, and in version 2 for the markers
- *
- * Releases that do not pack ignore the trailer, and read every producer as a recent one.
  */
 import { assert } from '../../base/assert.ts';
 import { readUint32, writeInt32 } from '../../base/big-endian.ts';
@@ -267,7 +265,6 @@ export class ProducerState {
     }
     const transactions = this.#transactions?.encode(nextOffset);
     const header = new Uint8Array(SNAPSHOT_HEADER_BYTES);
-    // Without transactions, the snapshot stays readable for releases that predate them.
     header[0] = transactions === undefined ? PLAIN_VERSION : TRANSACTIONS_VERSION;
     writeInt32(header, 1, this.#producers.packedSize + recent.length);
     const trailer =

@@ -46,15 +46,6 @@ export interface BrokerQueueContext {
   readonly permitClients: PermitClients;
   /** Returns the group's current settings. */
   readonly settingsOf: (groupId: string) => QueueSettings;
-  /** True if the cluster's feature level allows the queue state to count lost records. */
-  readonly countsLosses: () => boolean;
-  /** Whether the feature level allows error messages, refunds and job ids in the queue state (change types from 16 on). */
-  readonly hasJobsLevel: () => boolean;
-  /**
-   * True if the cluster's feature level allows the queue state to hold stack traces and suspects (change types from 61 on). A suspect is a
-   * record that may have crashed a worker.
-   */
-  readonly tracksFailures: () => boolean;
   /** True if the cluster's feature level allows the queue state to remember discarded records (change type 70). */
   readonly notesDiscards: () => boolean;
   /** Returns this broker's index in the list of brokers sorted by id, and the length of that list. */

@@ -38,7 +38,7 @@ export interface QueueDescription {
   readonly problem: string;
   /** The number of partitions that the topic had when the group began. See QueueState.partitionCount. */
   readonly partitionCount: number;
-  /** Details for health checks. Undefined if the answering broker runs an earlier release. */
+  /** Details for health checks. */
   readonly health: QueueHealth | undefined;
 }
 

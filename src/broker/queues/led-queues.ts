@@ -292,7 +292,7 @@ export class LedQueues {
    * ends.
    */
   #trim(): void {
-    const { partition, writer, log, clock, countsLosses } = this.#context;
+    const { partition, writer, log, clock } = this.#context;
     const { logStartOffset: offset, topic } = partition;
     if (offset <= this.#trimmedTo) return;
     const states = Array.from(this.#queues.values(), ({ groupId, state }) => ({ groupId, state, lost: state.lost }));
@@ -307,6 +307,6 @@ export class LedQueues {
     };
     for (const { uncommitted } of this.#queues.values()) uncommitted.countLosses();
     const atMs = Math.max(0, clock.earliestMs());
-    writer.write(countsLosses() ? { type: 'trimmedAt', offset, atMs } : { type: 'trimmed', offset }).then(trimmed, () => undefined);
+    writer.write({ type: 'trimmedAt', offset, atMs }).then(trimmed, () => undefined);
   }
 }

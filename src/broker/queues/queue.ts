@@ -24,11 +24,6 @@ const READ_MS = 20;
 const SEARCH_MS = 1_000;
 /** How long a worker's request that has found no records yet waits for a read from object storage. */
 const REMOTE_MS = 500;
-/**
- * When several records' locks expire together, and not for the first time, their retries are spread over up to this many due times. That
- * separates a record that crashes workers from the others.
- */
-const SPREAD_STEPS = 64;
 
 /** What a worker does with a record. `return` and `postpone` give it back without counting the delivery. */
 export type Outcome =
@@ -283,14 +278,13 @@ export class Queue implements PassedQueue {
     this.#unlock(expired);
     const { dead, retried } = this.#fail(expired, (lock) => this.suspects.isFatal(lock, expired.length));
     this.#buryExpired(dead);
-    for (const { lock, dueMs } of this.#retryLost(retried, this.#spreadOf(retried)))
-      if (lock.runsHandler && this.context.hasJobsLevel()) this.expired.add({ lock, dueMs });
+    for (const expiredLock of this.#retryLost(retried)) if (expiredLock.lock.runsHandler) this.expired.add(expiredLock);
   }
 
   #abandon(held: readonly HeldLock[], message: string): void {
     const { dead, retried } = this.#fail(held, (lock) => this.suspects.isFatal(lock, held.length));
     this.uncommitted.bury(offsetsOf(dead), Cause.exhausted, { message });
-    this.#retryLost(retried, () => 0);
+    this.#retryLost(retried);
     this.uncommitted.explain(offsetsOf(retried), { message });
   }
 
@@ -298,29 +292,16 @@ export class Queue implements PassedQueue {
    * Requeues records whose worker may have crashed. Returns the locks of those deliveries that count towards the delivery limit, each with
    * its record's new due time.
    */
-  #retryLost(lost: readonly HeldLock[], extraWaitOf: (lock: HeldLock) => number): ExpiredLock[] {
+  #retryLost(lost: readonly HeldLock[]): ExpiredLock[] {
     const { counted = [], uncounted = [] } = Object.groupBy(lost, (lock) => (this.suspects.isCounted(lock) ? 'counted' : 'uncounted'));
     const requeued: ExpiredLock[] = [];
     this.suspects.add(lost);
     this.#requeue(uncounted, 0, false);
-    for (const [waitMs, locks] of Map.groupBy(counted, (lock) => this.#backoffOf(lock) + extraWaitOf(lock))) {
+    for (const [waitMs, locks] of Map.groupBy(counted, (lock) => this.#backoffOf(lock))) {
       const dueMs = this.#requeue(locks, waitMs, true);
       for (const lock of locks) requeued.push({ lock, dueMs });
     }
     return requeued;
-  }
-
-  /**
-   * Returns a function that gives the extra retry delay for each expired lock.
-   *
-   * Below feature level 17, the queue cannot single out the record that crashes a worker, so all records of that worker could reach the
-   * delivery limit together. Spreading their retries over one lock duration makes that less likely.
-   */
-  #spreadOf(expired: readonly HeldLock[]): (lock: HeldLock) => number {
-    if (this.context.tracksFailures()) return () => 0;
-    const steps = Math.min(expired.filter(({ deliveries }) => deliveries > 1).length, SPREAD_STEPS);
-    let step = 0;
-    return ({ deliveries, lockMs }) => (deliveries > 1 ? Math.floor((lockMs * (step++ % steps)) / steps) : 0);
   }
 
   #unlock(held: readonly HeldLock[]): void {

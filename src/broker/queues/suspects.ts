@@ -1,5 +1,5 @@
 /**
- * Finds the records that crash their workers, from feature level 17 on (ADR 33).
+ * Finds the records that crash their workers (ADR 33).
  *
  * A worker that crashes loses all its locks, and nothing shows which record was the cause. So each of its records becomes a suspect. A
  * suspect that keeps losing its lock gets solo deliveries, during which the worker has no other record. Only a lock that is lost during a
@@ -101,7 +101,7 @@ export class Suspects {
     const { context, groupId, state } = this.#queue;
     const { deliveryLimit } = context.settingsOf(groupId);
     if (lock.deliveries < deliveryLimit) return false;
-    if (!context.tracksFailures() || lock.solo === 'begun') return true;
+    if (lock.solo === 'begun') return true;
     if (state.suspects.has(lock.offset)) return false;
     if (state.suspects.size >= MAX_SUSPECTS) return true;
     return lock.deliveries === deliveryLimit && lostTogether === 1 && this.#wasOnlyLock(lock);
@@ -118,8 +118,7 @@ export class Suspects {
 
   /** Makes the records suspects, because their locks were lost. Call it in the same turn of the event loop that releases the records. */
   add(lost: readonly HeldLock[]): void {
-    const { state, context } = this.#queue;
-    if (!context.tracksFailures()) return;
+    const { state } = this.#queue;
     const lostLocksOf = ({ offset }: HeldLock) => Math.min((state.suspects.get(offset) ?? 0) + 1, SOLO_AFTER_LOST_LOCKS);
     for (const [lostLocks, locks] of Map.groupBy(lost, lostLocksOf)) this.#write(locks, lostLocks);
   }

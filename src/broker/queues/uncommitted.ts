@@ -83,8 +83,8 @@ export class Uncommitted {
    * statistics or removes dead records.
    */
   countLosses(): void {
-    const { writer, clock, countsLosses } = this.#context;
-    if (this.#isCounting || !countsLosses()) return;
+    const { writer, clock } = this.#context;
+    if (this.#isCounting) return;
     this.#isCounting = true;
     void writer.write({ type: 'counted', groupId: this.#groupId, sinceMs: Math.max(1, clock.earliestMs()) });
   }
@@ -115,10 +115,10 @@ export class Uncommitted {
   /** Stores why the records failed. If there is no message, they keep their earlier one. */
   explain(offsets: readonly number[], { message, stack }: Failure): void {
     if (offsets.length === 0) return;
-    const { writer, hasJobsLevel, tracksFailures } = this.#context;
+    const { writer } = this.#context;
     const groupId = this.#groupId;
-    if (message && hasJobsLevel()) void writer.write({ type: 'explained', groupId, offsets, message });
-    if (stack && tracksFailures()) void writer.write({ type: 'traced', groupId, offsets, stack });
+    if (message) void writer.write({ type: 'explained', groupId, offsets, message });
+    if (stack) void writer.write({ type: 'traced', groupId, offsets, stack });
   }
 
   /** Discards the oldest expired records if `count` more dead ones would not fit, because the state might otherwise forget failed ones. */

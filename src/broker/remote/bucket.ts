@@ -244,9 +244,7 @@ export class Buckets {
   /** Returns the bucket with this URL. An empty `origin` means this cluster's own bucket. */
   at(origin: string): Bucket {
     if (origin === '') return this.own;
-    const bucket = this.#byUrl.get(origin) ?? new Bucket(origin, this.#options, this.traffic, this.damaged);
-    this.#byUrl.set(origin, bucket);
-    return bucket;
+    return this.#byUrl.getOrInsertComputed(origin, () => new Bucket(origin, this.#options, this.traffic, this.damaged));
   }
 
   async close(): Promise<void> {

@@ -178,8 +178,7 @@ export class DownloadCache<T extends object> {
 
   /** Records that the claim's consumer is active, and returns its share. */
   #noteRequest({ consumer }: Claim): Share<T> {
-    const share = this.#shares.get(consumer) ?? new CacheShare();
-    this.#shares.set(consumer, share);
+    const share = this.#shares.getOrInsertComputed(consumer, () => new CacheShare());
     share.noteRequest(this.#options.environment.monotonicMs());
     return share;
   }

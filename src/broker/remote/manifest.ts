@@ -4,7 +4,7 @@
  * dozen rows however long the history is. The types are those of src/rsm/codec.ts:
  *
  *   a manifest:  u8 isTiered, varint rewoundAtMs, varint expiries, for each: varint offset, varint atMs; then the rows;
- *                from feature level 17, unless both lists are empty: varint lost ranges, for each: varint baseOffset, varint offsets,
+ *                unless both lists are empty: varint lost ranges, for each: varint baseOffset, varint offsets,
  *                  u8 reason; varint unused folders, for each: varint its number among the rows' folders
  *   a page:      one block (blocks.ts) with u8 version 1, and the rows
  *   the rows:    varint folders, for each: string origin, string path

@@ -32,7 +32,6 @@ import {
   TopicMetadataSchema,
 } from '../../gen/flotilla/v1/admin_pb.ts';
 import { LeaderHintSchema, type Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
-import { JOBS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { QuorumRecovery } from '../../metadata/image.ts';
 import { type CallContext, METADATA_INDEX_HEADER, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
@@ -118,7 +117,7 @@ class AdminService {
         topics.length === 0 ? this.#allTopics(caller, pattern) : [...new Set(topics)].map((name) => this.#topicToWire(named(name), caller)),
       controllerId,
       apiVersion: API_VERSION,
-      hasJobIds: broker.metadata.image.featureLevel >= JOBS_LEVEL,
+      hasJobIds: true,
       metadataIndex: BigInt(index),
     });
   }

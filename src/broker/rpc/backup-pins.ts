@@ -4,9 +4,7 @@ import { create } from '@bufbuild/protobuf';
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
-import { checkLevel } from '../../controller/operations.ts';
 import { BackupPeers, Backups as BackupService, PinBackupResponseSchema } from '../../gen/flotilla/v1/backup_pb.ts';
-import { BALANCER_LEVEL } from '../../metadata/feature-levels.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
 import { withCallTimeout } from '../operations/call.ts';
 import type { BrokerContext } from '../operations/context.ts';
@@ -19,10 +17,9 @@ import { operationHandler } from './operation-handler.ts';
 /** Handles a client's call on any broker, by passing it on to the controller. */
 export function pinBackupHandler({ broker, hint }: ControllerContext, callPeer: CallPeer): [string, UnaryHandler] {
   return operationHandler(broker, BackupService.method.pinBackup, async ({ id, unpin, timeoutMs }, { caller, signal }) => {
-    const { authorizer, metadata, audit } = broker;
+    const { authorizer, audit } = broker;
     authorizer.require(caller, 'pin-backup');
     if (broker.remote === undefined) throw new FlotillaError('INVALID_CONFIG', 'This broker has no store, so it has no backups.');
-    checkLevel(metadata.image, BALANCER_LEVEL);
     const controller = hint()?.brokerId;
     if (controller === undefined) throw notController();
     const result = await withCallTimeout(broker, { timeoutMs, signal }, 'changing the pin of a backup', (limits) =>

@@ -6,9 +6,7 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../base/ids.ts';
 import { RemoteStorageError } from '../../base/object-store.ts';
 import { formatLostRecords } from '../../contracts/tiers.ts';
-import { checkLevel } from '../../controller/operations.ts';
 import { BackupPeers, Backups as BackupService, CreateBackupResponseSchema } from '../../gen/flotilla/v1/backup_pb.ts';
-import { BALANCER_LEVEL } from '../../metadata/feature-levels.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
 import { withCallTimeout } from '../operations/call.ts';
 import type { BrokerContext } from '../operations/context.ts';
@@ -42,7 +40,6 @@ export function acceptLossHandler({ broker }: ControllerContext, callPeer: CallP
     const topics = accept.map(({ topicId }) => metadata.image.topics.get(topicId as TopicId)?.name);
     for (const topic of new Set(topics)) if (topic !== undefined) authorizer.require(caller, 'delete-records', topic);
     if (broker.remote === undefined) throw new FlotillaError('INVALID_CONFIG', 'This broker has no store, so it cannot have lost objects.');
-    checkLevel(metadata.image, BALANCER_LEVEL);
     const damagedKeys = [...broker.remote.buckets.damaged];
     const request = { partitions: [], accept: accept.filter((_, at) => topics[at] !== undefined), damagedKeys };
     const { lost, accepted } = await withCallTimeout(broker, { timeoutMs, signal }, 'checking the lost objects', (limits) =>

@@ -1,6 +1,6 @@
 /** The wire side of `link verify`: the cursor that its caller holds, and the LinkPeers methods with which the controller asks brokers. */
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import { fromBase64, toBase64 } from '../../base/base64.ts';
+import { fromBase64 } from '../../base/base64.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type VerifiedPartitionState, verifiedPartitionStates } from '../../contracts/link-verification.ts';
 import type { LinkFinding } from '../../contracts/links.ts';
@@ -62,7 +62,7 @@ export function verifyPeerAt(broker: BrokerContext, here: VerifyPeer, others: Br
 
 function encodeCursor(state: VerifyState, { link, topics }: VerifyLinkRequest): string {
   const fields = { ...state, link, topics } as MessageInitShape<typeof VerifyCursorSchema>;
-  return toBase64(toBinary(VerifyCursorSchema, create(VerifyCursorSchema, fields)));
+  return toBinary(VerifyCursorSchema, create(VerifyCursorSchema, fields)).toBase64();
 }
 
 function decodeCursor(text: string, request: VerifyLinkRequest): VerifyState {

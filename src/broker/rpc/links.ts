@@ -3,7 +3,6 @@ import type { MessageInitShape } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import type { MirrorPartition } from '../../contracts/links.ts';
-import { checkLevel } from '../../controller/operations.ts';
 import {
   type DecideLinkRequest,
   type DiscardLinkRequest,
@@ -12,7 +11,6 @@ import {
   Links,
   SwitchMode,
 } from '../../gen/flotilla/v1/link_pb.ts';
-import { MIGRATION_LEVEL } from '../../metadata/feature-levels.ts';
 import { withoutLinkSecrets } from '../../metadata/links.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
 import type { MirrorHost } from '../links/mirrors/host.ts';
@@ -37,8 +35,6 @@ import type { BrokerChannels } from './other-brokers.ts';
  * checking a link reads a whole cluster.
  */
 const CALL_MS = 300_000;
-/** Earlier releases answer with the same words, so they must not change. */
-const UNKNOWN_REQUEST = 'The request says nothing that this broker can do with a link.';
 
 /** One request about a cluster link, as the controller receives it. `case` names the kind of request. */
 type LinkRequest = DecideLinkRequest['of'];
@@ -63,9 +59,7 @@ export function linkHandlers(services: LinkServices): [string, UnaryHandler][] {
     operationHandler(broker, method.createLink, (value, call) => route(services, { case: 'create', value }, call)),
     operationHandler(broker, method.checkLink, (value, call) => route(services, { case: 'check', value }, call)),
     operationHandler(broker, method.alterLink, (value, call) => route(services, { case: 'alter', value }, call)),
-    operationHandler(broker, method.verifyLink, (value, call) =>
-      route(services, { case: 'verify', value }, call).catch(explainOldController),
-    ),
+    operationHandler(broker, method.verifyLink, (value, call) => route(services, { case: 'verify', value }, call)),
     operationHandler(broker, method.deleteLink, (value, call) => route(services, { case: 'delete', value }, call)),
     operationHandler(broker, method.discardLink, (value, call) => routeDiscard(services, value, call)),
     operationHandler(broker, method.describeLinks, (value, call) => route(services, { case: 'describe', value }, call)),
@@ -102,10 +96,6 @@ function ledHere(mirrors: MirrorHost, name: string): LeaderMirrorStatus[] {
 
 async function route({ broker, hint, supervisor, others }: LinkServices, of: LinkRequest, call: Call): Promise<LinkResponseInit> {
   broker.authorizer.require(call.caller, of.case === 'describe' ? 'describe-links' : 'change-links');
-  // A cluster below this feature level has no links, so answer with an empty list without asking the controller. The controller may run an
-  // earlier release, and would only reply that it does not know the method.
-  if (of.case === 'describe' && of.value.name === '' && broker.metadata.image.featureLevel < MIGRATION_LEVEL) return {};
-  checkLevel(broker.metadata.image, MIGRATION_LEVEL);
   const at = (hint()?.brokerId ?? broker.config.nodeId) as BrokerId;
   const response = await withLinkTimeout(broker, call, async (limits) => {
     const decided = await (at === broker.config.nodeId
@@ -163,13 +153,7 @@ async function runLinkRequest(supervisor: LinkSupervisor, of: LinkRequest, signa
       if (of.value.mode in switches)
         return { report: await switches[of.value.mode as keyof typeof switches](supervisor, of.value, signal) };
   }
-  throw new FlotillaError('INVALID_REQUEST', UNKNOWN_REQUEST);
-}
-
-/** Rewords the answer of a controller whose release does not know the request. */
-function explainOldController(error: unknown): never {
-  if (!(error instanceof FlotillaError) || error.message !== UNKNOWN_REQUEST) throw error;
-  throw new FlotillaError('UNSUPPORTED_VERSION', 'The controller runs an earlier release, which lacks this command. Finish the upgrade.');
+  throw new FlotillaError('INVALID_REQUEST', 'The request says nothing that this broker can do with a link.');
 }
 
 function audit({ audit: log }: BrokerContext, { caller }: Call, of: LinkRequest): void {

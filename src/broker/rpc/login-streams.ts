@@ -111,7 +111,7 @@ class LoginStream implements StreamReceiver<never> {
     signal.addEventListener('abort', () => this.#release(), { once: true });
     const { renewable } = this.#options;
     this.#key = renewalKey(this.#context, login);
-    if (this.#key !== undefined) renewable.set(this.#key, (renewable.get(this.#key) ?? new Set()).add(this));
+    if (this.#key !== undefined) renewable.getOrInsertComputed(this.#key, () => new Set()).add(this);
     this.#claimKey = claimKey(login.claim);
     this.follow(login);
   }

@@ -152,7 +152,7 @@ export class BrokerChannels implements OtherBrokers {
 
   clockOf: PeerClocksOptions['clockOf'] = async (broker, limits) => {
     const { clockMs } = await this.#channel(broker).unary(Admin.method.health, create(HealthRequestSchema), limits);
-    return clockMs === 0n ? undefined : Number(clockMs);
+    return Number(clockMs);
   };
 
   settledTo: OtherBrokers['settledTo'] = async (broker, { topic, partition, replicaId }, limits) => {

@@ -48,10 +48,7 @@ export function remoteLeader(channel: RpcChannel): SchemasLeader {
       const request = create(ReadSchemasRequestSchema, { topicId, offset: BigInt(offset), timeoutMs: limits.timeoutMs });
       const { error, chunks, isEnd, ...read } = await channel.unary(SchemaPeers.method.readSchemas, request, limits);
       if (error !== undefined) throw fromWireError(error);
-      // A leader of an earlier release does not send the log's start offset. If it answers from a higher offset than was requested, that
-      // offset must be the start.
-      const startOffset = Number(read.offset > offset ? read.offset : read.startOffset);
-      return { chunks, offset: Number(read.offset), nextOffset: Number(read.nextOffset), startOffset, isEnd };
+      return { chunks, offset: Number(read.offset), nextOffset: Number(read.nextOffset), startOffset: Number(read.startOffset), isEnd };
     },
     async append({ topicId, offset }, batch, limits) {
       const request = create(AppendSchemasRequestSchema, { topicId, endOffset: BigInt(offset), batch, timeoutMs: limits.timeoutMs });

@@ -15,8 +15,8 @@ const VALID_MS = 60_000;
 export interface PeerClocksOptions {
   /** Returns the other brokers that are alive. */
   readonly peers: () => readonly BrokerId[];
-  /** Returns a broker's wall clock in milliseconds since the epoch, or undefined if its release does not report it. */
-  readonly clockOf: (broker: BrokerId, limits: { readonly timeoutMs: number; readonly signal: AbortSignal }) => Promise<number | undefined>;
+  /** Returns a broker's wall clock in milliseconds since the epoch. */
+  readonly clockOf: (broker: BrokerId, limits: { readonly timeoutMs: number; readonly signal: AbortSignal }) => Promise<number>;
   readonly environment: Environment;
   readonly log: Logger;
 }
@@ -47,7 +47,7 @@ export class PeerClocks {
     const { clockOf, environment } = this.#options;
     try {
       const clockMs = await clockOf(broker, { timeoutMs: TIMEOUT_MS, signal });
-      return clockMs === undefined ? 0 : environment.wallMs() - clockMs;
+      return environment.wallMs() - clockMs;
     } catch (error) {
       if (error instanceof FlotillaError) return undefined;
       throw error;

@@ -1,7 +1,6 @@
 /** A file of named parts, each with a checksum. It is replaced by a rename, so a process that has it open keeps reading the old version. */
 import { closeSync, fstatSync, openSync, readSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-// Not a named import: `crc32` was added in Node 22.2, and older versions must be able to load this file.
-import zlib from 'node:zlib';
+import { crc32 } from 'node:zlib';
 
 /** Where one of an archive's named parts is stored: its offset from the end of the archive's index, its length, and its checksum. */
 type ArchiveEntry = readonly [number, number, number];
@@ -11,7 +10,7 @@ const HEAD_BYTES = 4;
 const PIECE_BYTES = 128 * 1024;
 
 export function checksum(bytes: Uint8Array): number {
-  return zlib.crc32(bytes);
+  return crc32(bytes);
 }
 
 export function writeArchive(path: string, parts: ReadonlyMap<string, Uint8Array>): void {
@@ -75,7 +74,7 @@ export class Archive {
       let sum = 0;
       for (let at = 0; at < length; at += PIECE_BYTES) {
         const read = readSync(this.#descriptor, piece, 0, Math.min(PIECE_BYTES, length - at), this.#start + offset + at);
-        sum = zlib.crc32(piece.subarray(0, read), sum);
+        sum = crc32(piece.subarray(0, read), sum);
       }
       return sum === expected;
     });

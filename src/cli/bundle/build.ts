@@ -25,7 +25,7 @@ const ALWAYS_LOADED: Readonly<Record<BundleName, readonly string[]>> = {
  * The packages that a broker needs at startup, which are bundled with their dependencies. Other packages, including all native code, are
  * loaded from node_modules when they are used.
  */
-const BUNDLED_PACKAGES = /^(?:@bufbuild\/protobuf|@grpc\/grpc-js|commander|picocolors|pino|yaml)(?:\/|$)/;
+const BUNDLED_PACKAGES = /^(?:@bufbuild\/protobuf|@exodus\/bytes|@grpc\/grpc-js|commander|pino|yaml)(?:\/|$)/;
 /** A package that is left out of bundles, because gRPC loads it only for channelz and ORCA. */
 const NEVER_USED = '@grpc/proto-loader';
 

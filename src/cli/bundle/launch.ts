@@ -47,8 +47,7 @@ export function bundledCommand(
 /** Returns `runLoaded` of main.ts from the command's bundle, or undefined if there is no bundle. */
 export async function loadBundle(argv: readonly string[]): Promise<Run | undefined> {
   const command = bundledCommand(argv, process);
-  // Bundled code calls `require` on ES modules, which Node supports since 22.12.
-  if (command === undefined || !process.features.require_module) return undefined;
+  if (command === undefined) return undefined;
   const cache = cacheDirectory();
   const children = OF_CHILDREN[command];
   const [archive, ofChildren] = await Promise.all([obtain(command, cache), children && obtain(children, cache)]);

@@ -3,17 +3,17 @@
  * are escaped.
  */
 
-import { createColors } from 'picocolors';
 import { quotedCommand } from '../../base/command-line.ts';
 import { printable } from '../../base/format-value.ts';
 import type { ComponentId, FindingItem, Severity } from '../../client/index.ts';
+import { coloursOf } from '../output/colours.ts';
 
 export function idOf({ type, name }: ComponentId): string {
   return `${type}/${name || '*'}`;
 }
 
 export function severityMark(severity: Severity, colour: boolean): string {
-  const { yellow, red, dim } = createColors(colour);
+  const { yellow, red, dim } = coloursOf(colour);
   return { unavailable: red('UNAVAILABLE'), degraded: yellow('DEGRADED'), notice: dim('NOTE') }[severity];
 }
 

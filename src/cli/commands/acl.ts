@@ -29,7 +29,7 @@ export async function listAcls(session: Session, resource: string | undefined, {
 
 /**
  * Returns the principals whose ACLs apply to a user: the user, the wildcard and the user's groups. It asks the cluster for the groups only
- * if some valid ACL names a group. That also keeps it working on earlier releases, which have no such ACLs and cannot list groups.
+ * if some valid ACL names a group.
  */
 async function fetchPrincipals(session: Session, admin: Admin, user: string, acls: readonly ListedAcl[]): Promise<string[]> {
   const own = principalOf(user);

@@ -15,7 +15,7 @@ import { timeOfId } from '../../broker/remote/keys.ts';
 import { BACKUP_ENABLE } from '../../contracts/restore.ts';
 import { formatLostRecords } from '../../contracts/tiers.ts';
 import { crc32 } from '../../platform/crc32.ts';
-import { nativeCrc32c } from '../../platform/crc32c.ts';
+import { crc32c } from '../../platform/crc32c.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
 import { remotePlatform } from '../../platform/object-store/remote-platform.ts';
@@ -129,7 +129,7 @@ export function verify(session: Session, options: VerifyOptions): Promise<void> 
   return withBuckets(session, options, async (buckets, config) => {
     const backup = await chosenBackup(session, buckets.own, options, config);
     const progress = new Progress(session.streams, 'blocks read', () => buckets.traffic.requests.get);
-    const checking = verifyBackup(backup, { buckets, crc32c: nativeCrc32c, isQuick: options.quick === true, signal: session.signal });
+    const checking = verifyBackup(backup, { buckets, crc32c, isQuick: options.quick === true, signal: session.signal });
     const { problems, problemCount, otherStores } = await checking.finally(() => progress.end());
     const needs = [...otherStores].sort();
     const { clusterId } = backup;

@@ -4,7 +4,6 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createColors } from 'picocolors';
 import { byId, unknownBroker } from '../../admin/brokers.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { machineName } from '../../base/failure-domains.ts';
@@ -13,6 +12,7 @@ import { bytesOn } from '../cluster/broker-sizes.ts';
 import { brokerJson, machineColumn } from '../cluster/brokers.ts';
 import { findObstacle } from '../cluster/decommission-obstacle.ts';
 import { Failure, UsageError } from '../failures.ts';
+import { coloursOf } from '../output/colours.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Call, Session } from '../session.ts';
@@ -227,7 +227,7 @@ function countsOf(cluster: ClusterDescription, ongoing: readonly OngoingReassign
 }
 
 function stateText({ alive, state }: BrokerInfo, colour: boolean): string {
-  const { red, yellow } = createColors(colour);
+  const { red, yellow } = coloursOf(colour);
   const life = alive ? 'alive' : red('dead');
   return state === 'active' ? life : `${life}, ${yellow(state)}`;
 }

@@ -27,7 +27,7 @@ export async function showGrants(session: Session, options: ApiOptions & { reado
   if (options.dropKept === true) await api.call('DELETE', '/admin/grants/kept');
   const list = await api.call<GrantList>('GET', '/admin/grants');
   if (session.json) return session.out.json(list);
-  if (!list.enforced) return session.note('Connectors need no grants in this cluster. Grants take an authorizer and feature level 13.');
+  if (!list.enforced) return session.note('Connectors need no grants in this cluster. Grants take an authorizer.');
   const rows = list.uses.map(({ owner, connector, operation, type, name, basis }) =>
     [owner, connector, operation, `${type}:${name}`, basis].map(printable),
   );

@@ -1,5 +1,5 @@
 /** `flotilla connect list` and `status`. */
-import { createColors } from 'picocolors';
+
 import { printable } from '../../base/format-value.ts';
 import { type ApiOptions, ConnectApi } from '../connectors/api.ts';
 import {
@@ -14,6 +14,7 @@ import {
   summaryOf,
   troubleLines,
 } from '../connectors/status.ts';
+import { coloursOf } from '../output/colours.ts';
 import { integerText, shortDuration } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
@@ -82,6 +83,6 @@ function numberCell(value: number | null): string {
 }
 
 function colourState(state: ShownState, colour: boolean): string {
-  const { red, yellow } = createColors(colour);
+  const { red, yellow } = coloursOf(colour);
   return state === 'running' ? state : state === 'failed' ? red(state) : yellow(state);
 }

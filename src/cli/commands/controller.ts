@@ -1,8 +1,9 @@
 /** `flotilla controller list | add ID… | remove ID…`. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createColors } from 'picocolors';
 import type { Admin, ClusterDescription, RaftGroupDescription } from '../../client/index.ts';
 import { Failure } from '../failures.ts';
+import { coloursOf } from '../output/colours.ts';
 import { table } from '../output/table.ts';
 import type { Call, Session } from '../session.ts';
 
@@ -13,18 +14,8 @@ export interface ChangeOptions {
 /** The interval between progress polls. */
 const POLL_INTERVAL_MS = 200;
 
-/** Maps each status of a controller to the text that the deprecated JSON field `state` has for it. */
-const deprecatedStates = {
-  leader: 'leads',
-  voter: 'votes',
-  adding: 'is to come',
-  'catching-up': 'catches up',
-  removing: 'is to go',
-  down: 'down',
-} as const;
-
 /** A controller's role in the metadata quorum, or its stage in joining or leaving it. */
-type Status = keyof typeof deprecatedStates;
+type Status = 'leader' | 'voter' | 'adding' | 'catching-up' | 'removing' | 'down';
 
 interface ControllerRow {
   readonly id: number;
@@ -40,9 +31,8 @@ export async function listControllers(session: Session): Promise<void> {
   await using client = await session.connect();
   const { cluster, rows } = await poll(client.admin, session.call);
   const { quorumRecovery } = cluster;
-  const controllers = rows.map((row) => ({ ...row, state: deprecatedStates[row.status] }));
-  if (session.json) return void (await session.out.json({ controllers, quorumRecovery }));
-  const { red, yellow } = createColors(session.colour);
+  if (session.json) return void (await session.out.json({ controllers: rows, quorumRecovery }));
+  const { red, yellow } = coloursOf(session.colour);
   const paint = { leader: String, voter: String, adding: yellow, 'catching-up': yellow, removing: yellow, down: red };
   const cells = rows.map(({ id, address, status, replicaId, lag }) => [
     id,

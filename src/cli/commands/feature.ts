@@ -16,14 +16,13 @@ export async function listFeatures(session: Session): Promise<void> {
     return void (await session.out.json({ ...features, finalized: features.finalized ?? null, available: features.available ?? null }));
   const rows = features.brokers.map(({ brokerId, release, min, max, error }) => {
     if (error !== null) return [brokerId, '-', `not known: ${error}`];
-    return [brokerId, release ?? 'an older one', min === null ? 'not known' : `${min} to ${max}`];
+    return [brokerId, release ?? '-', `${min} to ${max}`];
   });
   await session.out.line(`finalized: level ${features.finalized ?? 'not known'}\n`);
   await session.out.line(table(['BROKER', 'RELEASE', 'READS LEVELS'], rows, session.colour));
   const { finalized = 0, available } = features;
   const older = features.brokers.filter(({ max }) => max === available);
-  if (available === undefined)
-    session.note('The highest common level is unknown until every broker answers and runs a release that reports its levels.');
+  if (available === undefined) session.note('The highest common level is unknown until every broker answers.');
   else if (older.length < features.brokers.length)
     session.note(`Upgrade ${older.map(({ brokerId }) => `broker ${brokerId}`).join(', ')} before you run \`flotilla feature upgrade\`.`);
   else if (available > finalized)

@@ -6,7 +6,6 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createColors } from 'picocolors';
 import type { HealthReport, ReportedFinding } from '../../admin/flows/report.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
@@ -16,6 +15,7 @@ import { type OldStoreUse, STORE_FINDING_KINDS, type StoreHealth } from '../../c
 import { machineColumn } from '../cluster/brokers.ts';
 import { itemLines, severityMark } from '../cluster/findings.ts';
 import { withComponents } from '../connectors/health.ts';
+import { coloursOf } from '../output/colours.ts';
 import { byteSize, count, shortDuration } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Session } from '../session.ts';
@@ -52,8 +52,7 @@ export async function clusterHealth(session: Session, options: HealthOptions): P
   for await (const result of looks) {
     ({ status } = result);
     if (options.watch === true && session.streams.stdout.isTTY === true && !session.json) session.streams.stdout.write(CLEAR);
-    // `mend` is the deprecated name of `remedy`.
-    if (session.json) await session.out.json('reason' in result ? { ...result, mend: result.remedy } : result);
+    if (session.json) await session.out.json(result);
     else await session.out.line(healthScreen(result, session.colour));
   }
   session.exitCode = healthExit[status];
@@ -172,7 +171,7 @@ export function headline(result: PollResult): string {
 }
 
 export function healthScreen(result: PollResult, colour: boolean): string {
-  const { green, yellow, red, bold } = createColors(colour);
+  const { green, yellow, red, bold } = coloursOf(colour);
   const paint = { healthy: green, degraded: yellow, unavailable: red }[result.status];
   if ('reason' in result) return `${paint(bold(result.status))}: ${result.reason}\n  -> ${result.remedy}`;
   const { status, findings, brokers } = result;

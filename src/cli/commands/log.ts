@@ -1,5 +1,5 @@
 /** `flotilla log describe | verify | dump DIR`: inspects the data directory of a stopped broker, without changing it. */
-import { createColors } from 'picocolors';
+
 import { FlotillaError } from '../../base/errors.ts';
 import { decodeGroupKey, formatGroupKey, METADATA_GROUP } from '../../base/ids.ts';
 import type { NormalizedOffsetSpec } from '../../client/index.ts';
@@ -7,10 +7,9 @@ import { withoutLinkSecrets } from '../../metadata/links.ts';
 import { type MetadataRecord, readMetadataEntry } from '../../metadata/records.ts';
 import { isSecurityRecord, withoutSecrets } from '../../metadata/security-records.ts';
 import { MetadataStore } from '../../metadata/view.ts';
-import { nodeCompressions } from '../../platform/compression/codecs.ts';
-import { nativeCompressions } from '../../platform/compression/native.ts';
+import { allCompressions } from '../../platform/compression/all.ts';
 import { crc32 } from '../../platform/crc32.ts';
-import { nativeCrc32c } from '../../platform/crc32c.ts';
+import { crc32c } from '../../platform/crc32c.ts';
 import { ReadOnlyDisk } from '../../platform/disk/disk.ts';
 import { decodeBatch, readBatchHeader } from '../../record/batch.ts';
 import { CompressionTable } from '../../record/compression.ts';
@@ -21,6 +20,7 @@ import { StoredTransactions, storedMarker, type TransactionCounts } from '../../
 import { decodeRemoteTier } from '../../storage/log/remote-tier.ts';
 import { isRecordBatch } from '../../storage/payload.ts';
 import { Failure, UsageError } from '../failures.ts';
+import { coloursOf } from '../output/colours.ts';
 import { byteSize, count, integerText } from '../output/format.ts';
 import { Progress } from '../output/progress.ts';
 import { table } from '../output/table.ts';
@@ -53,7 +53,7 @@ async function withOpenDirectory<T>(
   directory: string,
   work: (withOpenDirectory: OpenDirectory) => Promise<T>,
 ): Promise<T> {
-  const access = { disk: new ReadOnlyDisk(), path: directory, crc32, crc32c: nativeCrc32c };
+  const access = { disk: new ReadOnlyDisk(), path: directory, crc32, crc32c };
   const release = await lock(access);
   try {
     const others = findProcesses(directory).withData.map((id) => directoryOf(directory, id));
@@ -157,8 +157,6 @@ function describeReplica(replica: StoredReplica, name: string) {
     group: formatGroupKey(group),
     replicaId,
     intact: wal?.whole ?? false,
-    /** @deprecated Use `intact`. */
-    whole: wal?.whole ?? false,
     term: wal?.hardState.term ?? 0,
     vote: wal?.hardState.vote ?? 0,
     commitIndex: wal?.hardState.commit ?? 0,
@@ -176,7 +174,7 @@ function describeReplica(replica: StoredReplica, name: string) {
 }
 
 function replicaTable(rows: readonly ReturnType<typeof describeReplica>[], colour: boolean): string {
-  const { red } = createColors(colour);
+  const { red } = coloursOf(colour);
   return table(
     ['PARTITION', 'REPLICA', 'TERM', 'ENTRIES', 'IN SEGMENTS', 'CLEANED', 'START OFFSET', 'SEGMENTS', 'SIZE', 'IN THE WAL', 'STATE'],
     rows.map((row) => [
@@ -413,7 +411,7 @@ function withoutAnySecrets(record: MetadataRecord): object {
 function recordsOf(payload: Uint8Array) {
   if (readBatchHeader(payload).isControl) return [];
   return decodeBatch(payload, {
-    compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]),
+    compression: new CompressionTable(allCompressions),
     maxBytes: MAX_BATCH_BYTES,
   });
 }

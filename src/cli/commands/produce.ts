@@ -1,7 +1,8 @@
 /** `flotilla produce`: streams each line of stdin as a record, and exits when all are acknowledged. */
-import { isUtf8 } from 'node:buffer';
+
 import { addAbortSignal } from 'node:stream';
 import type { ProducerOptions } from '../../client/index.ts';
+import { withLineFeeds } from '../../platform/line-feeds.ts';
 import type { CompressionName, RecordHeader } from '../../record/types.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { recodeToUtf8 } from '../files/text.ts';
@@ -11,7 +12,7 @@ import { buffer, type RecordEncoding } from '../records/base64.ts';
 import { lineParser, type RecordFormat } from '../records/formats.ts';
 import { closeAfterInterrupt } from '../records/interruption.ts';
 import type { LineRecord } from '../records/json.ts';
-import { CARRIAGE_RETURN, lineChunks, MAX_JSON_LINE_BYTES, MAX_LINE_BYTES } from '../records/lines.ts';
+import { lineChunks, MAX_JSON_LINE_BYTES, MAX_LINE_BYTES } from '../records/lines.ts';
 import { RecordSender } from '../records/sender.ts';
 import { fetchTopicLimits } from '../records/topic-limits.ts';
 import { type EncodingOptions, recordEncoder } from '../schemas/encoding.ts';
@@ -96,7 +97,7 @@ async function sendLines(session: Session, sender: RecordSender, toRecord: ToRec
     );
   let line = 0;
   try {
-    for await (const lines of lineChunks(recodeToUtf8(streams.stdin), maxLineBytes)) {
+    for await (const lines of lineChunks(withLineFeeds(recodeToUtf8(streams.stdin)), maxLineBytes)) {
       for (const text of lines) {
         if (signal.aborted || sender.failed) break;
         const record = toRecord(text);
@@ -139,7 +140,7 @@ function recordParser(session: Session, options: ProduceOptions): ToRecord {
     line++;
     // With a schema, a suspicious line is rejected anyway, so no warning is needed.
     if (format !== 'json' && options.schema === undefined && doubt === undefined) {
-      doubt = lineWarning(text, line);
+      doubt = lineWarning(text);
       if (doubt !== undefined) session.note(`Line ${line} ${doubt}`);
     }
     const record = parse(text);
@@ -152,12 +153,9 @@ const MARK = Buffer.from('\ufeff');
 const JSON_START = Buffer.from('{"topic":"');
 
 /** Returns a warning if the line is probably not what the user meant to send. Lines are always sent unchanged. */
-function lineWarning(text: Uint8Array, line: number): string | undefined {
+function lineWarning(text: Uint8Array): string | undefined {
   if (MARK.equals(text.subarray(0, MARK.length)))
     return 'begins with a byte order mark, perhaps because files were concatenated. The mark is sent as part of the record.';
-  if (line === 1 && text.includes(CARRIAGE_RETURN))
-    return 'contains carriage returns, which some spreadsheets use as line endings. It is sent as one record. To send several, save the file with LF or CR LF.';
-  if (!isUtf8(text)) return 'is not UTF-8 text. It is sent byte for byte. If it is text, save the file as UTF-8.';
   if (!JSON_START.equals(text.subarray(0, JSON_START.length)) || !buffer(text).includes('"offset":')) return undefined;
   return 'looks like the output of `consume --format json`. The whole line is sent as a value. Use `produce --format json` to send the record that it describes.';
 }

@@ -1,7 +1,8 @@
 /** `flotilla raft list | describe GROUP`: shows each replica's view of Raft groups. */
-import { createColors } from 'picocolors';
+
 import { unknownBroker } from '../../admin/brokers.ts';
 import type { Admin, RaftGroupDescription } from '../../client/index.ts';
+import { coloursOf } from '../output/colours.ts';
 import { byteSize, count, duration, integerText } from '../output/format.ts';
 import { table } from '../output/table.ts';
 import type { Call, Session } from '../session.ts';
@@ -57,7 +58,7 @@ function rowOf(group: RaftGroupDescription): GroupRow {
 }
 
 function listTable(rows: readonly GroupRow[], colour: boolean): string {
-  const { red } = createColors(colour);
+  const { red } = coloursOf(colour);
   return table(
     ['GROUP', 'LEADER', 'TERM', 'COMMIT', 'IN SYNC', 'STATE'],
     rows.map(({ name, leader, term, commitIndex, voters, inSync = '?', state, problems }) => [
@@ -85,7 +86,7 @@ export async function describeGroup(session: Session, name: string): Promise<voi
     return void (await session.out.json({ ...group, silent }));
   }
   const { configuration, problems } = group;
-  const { red } = createColors(session.colour);
+  const { red } = coloursOf(session.colour);
   await session.out.line(`${headline(group)}\n`);
   await session.out.line(replicaTable(group, session.colour));
   if (configuration !== undefined) await session.out.line(`\n${configurationText(configuration, session.colour)}`);

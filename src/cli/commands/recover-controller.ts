@@ -4,7 +4,7 @@ import { silentLogger } from '../../base/environment.ts';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
 import { StoppedController, type Survivor } from '../../broker/membership/quorum-recovery.ts';
 import { crc32 } from '../../platform/crc32.ts';
-import { nativeCrc32c } from '../../platform/crc32c.ts';
+import { crc32c } from '../../platform/crc32c.ts';
 import { NodeDisk } from '../../platform/disk/disk.ts';
 import { nodeEnvironment } from '../../platform/environment.ts';
 import { usingDirectory } from '../../server/data-directory.ts';
@@ -30,7 +30,7 @@ async function recoverFrom(session: Session, options: RecoverOptions, config: Br
     environment: nodeEnvironment,
     log: silentLogger,
     crc32,
-    crc32c: nativeCrc32c,
+    crc32c,
   });
   try {
     const { survivor } = stopped;
@@ -40,20 +40,19 @@ async function recoverFrom(session: Session, options: RecoverOptions, config: Br
       if (options.yes !== true) await confirm(session, survivor);
       await stopped.recover(Date.now());
     }
-    // `whole` is the deprecated name of `intact`.
-    if (session.json) await session.out.json({ ...survivor, intact: survivor.whole, recovered });
+    if (session.json) await session.out.json({ ...survivor, recovered });
     else await session.out.line(recovered ? nextSteps(survivor) : advice(survivor));
   } finally {
     await stopped.close();
   }
 }
 
-function describe({ brokerId, clusterId, lastIndex, lastTerm, commitIndex, whole, controllers, topics }: Survivor): string {
+function describe({ brokerId, clusterId, lastIndex, lastTerm, commitIndex, intact, controllers, topics }: Survivor): string {
   const known = `known to be committed up to ${integerText(commitIndex)}`;
   return [
     `Broker ${brokerId} is a controller of cluster ${clusterId}. The controllers are ${controllers.join(', ')}.`,
     `Its metadata log ends in term ${lastTerm} at entry ${integerText(lastIndex)} (${known}) and has ${count(topics, 'topic')}.`,
-    ...(whole ? [] : ['Part of its write-ahead log is damaged. Another survivor may have more data.']),
+    ...(intact ? [] : ['Part of its write-ahead log is damaged. Another survivor may have more data.']),
   ].join('\n');
 }
 

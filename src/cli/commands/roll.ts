@@ -117,7 +117,7 @@ class Roll {
 
   /**
    * Moves the leaderships off the brokers of one machine, with a transfer for each partition. It does not use the broker state for
-   * draining, because every release and feature level supports transfers, and an interrupted restart then leaves no state behind.
+   * draining, because an interrupted restart would leave that state behind.
    */
   async #drain(admin: Admin, step: RollStep): Promise<void> {
     const stops = (id: number | undefined) => step.ids.some((each) => each === id);
@@ -154,14 +154,13 @@ class Roll {
     });
   }
 
-  /** Waits until the broker is ready and reports a new incarnation. If its release reports no incarnation, the restart is assumed. */
+  /** Waits until the broker is ready and reports a new incarnation. */
   async #isBack(admin: Admin, id: number, before: number | undefined): Promise<void> {
     await this.#until(`Broker ${id} did not come back`, async () => {
       const report = await this.#report(admin, id);
       if (report instanceof FlotillaError) return { why: report.message };
       const { incarnation, notReady } = report;
-      if (incarnation !== undefined && incarnation === before)
-        return { why: 'It is still the same process. Check that the command restarts it.' };
+      if (incarnation === before) return { why: 'It is still the same process. Check that the command restarts it.' };
       return notReady.length > 0 ? { why: `${notReady.join('; ')}.` } : { done: undefined };
     });
   }

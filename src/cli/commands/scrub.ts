@@ -1,9 +1,10 @@
 /** `flotilla log scrub [--now]`: shows the corruption that brokers found in their segments, and whether it was repaired. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createColors } from 'picocolors';
 import { printable } from '../../base/format-value.ts';
 import type { Admin, BrokerScrub } from '../../client/index.ts';
 import { Failure } from '../failures.ts';
+import { coloursOf } from '../output/colours.ts';
 import { byteSize, count, integerText } from '../output/format.ts';
 import { Progress } from '../output/progress.ts';
 import { table } from '../output/table.ts';
@@ -61,7 +62,7 @@ async function runScrubPass(session: Session, admin: Admin): Promise<readonly Br
 }
 
 async function printResults(session: Session, scrubs: readonly BrokerScrub[]): Promise<void> {
-  const { red } = createColors(session.colour);
+  const { red } = coloursOf(session.colour);
   const rows = scrubs.map(
     ({ brokerId, error, pass, running, segments, segmentsDone, bytesDone, findings, entriesDamaged, entriesRepaired }) =>
       error !== undefined

@@ -1,7 +1,7 @@
 /** `flotilla sql test`: runs test cases for SQL statements. */
+
 import { Console } from 'node:console';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { createColors } from 'picocolors';
 import { throwIfAborted } from '../../base/abort.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { printable, quoted } from '../../base/format-value.ts';
@@ -15,6 +15,7 @@ import { jsonOf } from '../../sql/cases/verdict.ts';
 import { loadFunctions } from '../../worker/sql/functions.ts';
 import { Exit, explainJson, Failure } from '../failures.ts';
 import { fileName, readTextInput } from '../io.ts';
+import { coloursOf } from '../output/colours.ts';
 import { count, integerText } from '../output/format.ts';
 import { printableJson } from '../output/terminal-text.ts';
 import type { Session } from '../session.ts';
@@ -95,7 +96,7 @@ function jsonLine({ name }: Case, { passed, error, outputs }: CaseResult): strin
 }
 
 function report({ name }: Case, { passed, error, differences }: CaseResult, colour: boolean): string {
-  const { green, red } = createColors(colour);
+  const { green, red } = coloursOf(colour);
   if (passed) return `${green('ok')}    ${printable(name)}`;
   // Show the error instead of the differences if there is one, because an error explains why output records are missing.
   const reason = error ?? (differences.join('\n') || 'The case expects an error, but there was none.');

@@ -5,7 +5,6 @@ import { Readable } from 'node:stream';
 import type { ErrorCode } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
 import { isObject, parseExact } from '../../base/json/exact.ts';
-import { PASSIVE_HEADER } from '../../contracts/connect-http.ts';
 import { AdvisedError, Failure } from '../failures.ts';
 import type { Session } from '../session.ts';
 import { wholeText } from './http.ts';
@@ -40,20 +39,15 @@ export function pathOf(name: string, rest = ''): string {
 export class ConnectApi {
   readonly #servers: Servers;
   readonly #signal: AbortSignal;
-  readonly #isPassive: boolean;
 
-  private constructor(servers: Servers, signal: AbortSignal, isPassive: boolean) {
+  private constructor(servers: Servers, signal: AbortSignal) {
     this.#servers = servers;
     this.#signal = signal;
-    this.#isPassive = isPassive;
   }
 
-  /**
-   * Creates the API client. With `isPassive`, its calls do not make `flotilla dev` start a worker on demand.
-   * @throws UsageError if a login would be exposed
-   */
-  static async of(session: Session, { url }: ApiOptions, { signal = session.signal, isPassive = false } = {}): Promise<ConnectApi> {
-    return new ConnectApi(new Servers(await session.target(), url), signal, isPassive);
+  /** Creates the API client. @throws UsageError if a login would be exposed */
+  static async of(session: Session, { url }: ApiOptions): Promise<ConnectApi> {
+    return new ConnectApi(new Servers(await session.target(), url), session.signal);
   }
 
   /**
@@ -61,7 +55,7 @@ export class ConnectApi {
    * messages of thrown errors are safe to print on a terminal.
    */
   async call<Result = undefined>(method: string, path: string, json?: unknown): Promise<Result> {
-    const headers = { accept: 'application/json', ...(this.#isPassive && { [PASSIVE_HEADER]: '1' }) };
+    const headers = { accept: 'application/json' };
     const answer = await this.#servers.send({ method, path, headers, json, signal: this.#signal });
     return resultOf(answer.status, await wholeText(answer), this.#servers.host) as Result;
   }

@@ -1,10 +1,11 @@
 /** `flotilla dev --demo` and `flotilla demo`: send records through a cluster. A terminal gets a live view, any other output plain lines. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createColors } from 'picocolors';
 import { connectCluster } from '../connect.ts';
 import { DevCluster, type DevClusterOptions } from '../dev/cluster.ts';
 import { Failure } from '../failures.ts';
 import { wantsColour } from '../io.ts';
+import { coloursOf } from '../output/colours.ts';
 import { integerText, milliseconds } from '../output/format.ts';
 import type { Session } from '../session.ts';
 import { type Proof, proofLines } from './ledger.ts';
@@ -73,7 +74,7 @@ async function show(session: Session, run: DemoRun, end: AbortSignal, consoleUrl
 
 async function watchLive(session: Session, run: DemoRun, end: AbortSignal, consoleUrl: string | undefined): Promise<void> {
   const meter = new Meter(run);
-  const colours = createColors(wantsColour(session.streams.stdout, session.streams.env));
+  const colours = coloursOf(wantsColour(session.streams.stdout, session.streams.env));
   let quit = false;
   using screen = new Screen(session.streams, (key) => {
     if (key === 'q' || key === '\u0003') quit = true;

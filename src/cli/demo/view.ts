@@ -1,4 +1,5 @@
 /** Renders a frame of the live view as lines of text. It has no side effects. */
+import type { Colours } from '../output/colours.ts';
 import { byteSize, integerText, milliseconds, sparkline } from '../output/format.ts';
 
 /** Everything that the live view shows at one moment. */
@@ -36,18 +37,8 @@ export interface Frame {
   readonly events: readonly { readonly at: number; readonly text: string }[];
 }
 
-/** The functions that colour or style terminal text. */
-export interface Paint {
-  bold(text: string): string;
-  dim(text: string): string;
-  green(text: string): string;
-  yellow(text: string): string;
-  red(text: string): string;
-  cyan(text: string): string;
-}
-
 /** Returns the frame's lines, cut to the terminal's size. Colour escapes do not count towards the width. */
-export function render(frame: Frame, paint: Paint, columns: number, rows: number): string[] {
+export function render(frame: Frame, paint: Colours, columns: number, rows: number): string[] {
   const head = [
     `${paint.bold('flotilla')}  ${paint.dim(`${frame.brokers.length} brokers, one topic, flights · ${Math.floor(frame.seconds)} s`)}`,
     ...(frame.consoleUrl === undefined ? [] : [`${paint.dim('console')}   ${frame.consoleUrl}`]),
@@ -66,7 +57,7 @@ export function render(frame: Frame, paint: Paint, columns: number, rows: number
   return [...head, ...events, ...filler, ...foot].slice(0, rows).map((line) => cut(line, columns));
 }
 
-function brokerLines({ brokers, partitions }: Frame, paint: Paint): string[] {
+function brokerLines({ brokers, partitions }: Frame, paint: Colours): string[] {
   return brokers.map(({ id, address, state, pid, residentBytes }) => {
     const colour = state === 'serving' ? paint.green : state === 'dead' ? paint.red : paint.yellow;
     const leads = partitions.filter(({ leader }) => leader === id).map(({ partition }) => partition);
@@ -76,7 +67,7 @@ function brokerLines({ brokers, partitions }: Frame, paint: Paint): string[] {
   });
 }
 
-function partitionLines({ partitions }: Frame, paint: Paint): string[] {
+function partitionLines({ partitions }: Frame, paint: Colours): string[] {
   const head = paint.dim(
     `  ${'partition'.padEnd(11)}${'leader'.padEnd(8)}${'term'.padEnd(6)}${'in sync'.padEnd(10)}${'end'.padStart(12)}${'read'.padStart(12)}${'lag'.padStart(8)}`,
   );
@@ -97,7 +88,7 @@ function partitionLines({ partitions }: Frame, paint: Paint): string[] {
 /** The number of terminal columns to the left of the throughput chart. */
 const SPARKS_AT = 35;
 
-function flowLines(frame: Frame, paint: Paint, columns: number): string[] {
+function flowLines(frame: Frame, paint: Colours, columns: number): string[] {
   const { throughput, p50Ms, p99Ms, longestGapMs, acknowledged, read, pending, doubled, outOfOrder } = frame;
   const now = throughput.at(-1) ?? 0;
   const newest = throughput.slice(-Math.max(1, columns - SPARKS_AT));
@@ -111,7 +102,7 @@ function flowLines(frame: Frame, paint: Paint, columns: number): string[] {
 }
 
 /** Returns the line that explains the keys. It names the brokers if there is room. */
-function keysLine({ brokers, keys }: Frame, paint: Paint, columns: number): string {
+function keysLine({ brokers, keys }: Frame, paint: Colours, columns: number): string {
   const line = (named: boolean, bold: (text: string) => string) => {
     const list = brokers.flatMap(({ id, pid }) => {
       if (!keys.includes(id)) return [];

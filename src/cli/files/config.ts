@@ -70,9 +70,6 @@ async function readText(path: string): Promise<string> {
   try {
     return decodeText(bytes, path);
   } catch (error) {
-    const text = bytes.toString('latin1');
-    // Accept a properties file that is not UTF-8. Java reads properties as Latin-1, so comments in Kafka's files may use that encoding.
-    if (ASSIGNMENT.test(text)) return text;
     throw invalid(messageOf(error), error);
   }
 }

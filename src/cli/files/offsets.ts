@@ -12,6 +12,9 @@ export interface PlannedOffset {
   readonly offset: number;
 }
 
+/** Matches a number such as `4,000`, and also `4.000`, which may mean 4 or 4000. */
+const GROUPED_DIGITS = /^\d{1,3}(?:[.,'\s]\d{3})+$/;
+
 export function writeOffset({ topic, partition, offset }: PlannedOffset): string {
   return `${topic},${partition},${offset}`;
 }
@@ -29,6 +32,9 @@ export function readOffsets(text: string, file: string, group: string): PlannedO
     const { owner = group, ...found } = offsetIn(cells, headings ?? (cells.length === 4 ? GROUP_FIRST : ONE_GROUP));
     // Kafka's tables also list partitions without a committed offset.
     if (found.offset === '-') continue;
+    const grouped = [found.partition, found.offset].find((cell) => GROUPED_DIGITS.test(cell));
+    if (grouped !== undefined)
+      throw new Failure(`${file}, line ${number}: ${quoted(grouped)} seems to have a thousands separator. Write only the digits.`);
     if (!/^[\w.-]{1,249}$/.test(found.topic) || !isCount(found.partition, 2 ** 31 - 1) || !isCount(found.offset, Number.MAX_SAFE_INTEGER))
       throw new Failure(
         `${file}, line ${number}: ${quoted(line)} is not TOPIC,PARTITION,OFFSET. \`flotilla group offsets\` prints such lines.`,

@@ -1,75 +1,74 @@
-/**
- * Decodes text files: UTF-8 with or without a byte order mark, or UTF-16, which Windows PowerShell and spreadsheets ("Unicode text") write.
- */
+/** Decodes text files. They are UTF-8, unless a byte order mark names UTF-16, as Windows PowerShell and spreadsheets write it. */
+import { isUtf8 } from 'node:buffer';
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { Failure } from '../failures.ts';
 
-export type TextEncodingName = 'utf-8' | 'utf-16le' | 'utf-16be';
+/** The length of UTF-8's byte order mark, which is the longest one. */
+const MARK_BYTES = 3;
 
-/**
- * Detects the encoding from the first bytes, and returns it with the length of the byte order mark. UTF-16 without a mark is recognized by
- * the NUL next to each ASCII character. `start` needs at most 4 bytes.
- */
-export function encodingOf(start: Uint8Array): { readonly encoding: TextEncodingName; readonly mark: number } {
-  const [a, b, c, d] = start;
-  if (a === 0xef && b === 0xbb && c === 0xbf) return { encoding: 'utf-8', mark: 3 };
-  if (a === 0xff && b === 0xfe) return { encoding: 'utf-16le', mark: 2 };
-  if (a === 0xfe && b === 0xff) return { encoding: 'utf-16be', mark: 2 };
-  if (isAscii(a) && b === 0 && isAscii(c) && d === 0) return { encoding: 'utf-16le', mark: 0 };
-  if (a === 0 && isAscii(b) && c === 0 && isAscii(d)) return { encoding: 'utf-16be', mark: 0 };
-  return { encoding: 'utf-8', mark: 0 };
-}
+/** Ends the message about a text with NUL. UTF-16 without a mark is often valid UTF-8, so decoding does not refuse it. */
+export const HAS_NUL = 'has NUL characters, as binary data and UTF-16 without a byte order mark do. Save the file as UTF-8.';
 
-/** Reports whether the byte is printable ASCII, a tab or a line ending. */
-function isAscii(byte = 0): boolean {
-  return (byte >= 0x20 && byte < 0x7f) || byte === 0x09 || byte === 0x0a || byte === 0x0d;
-}
-
-/** Decodes a whole file. `name` is its name in errors. @throws Failure if it is neither UTF-8 nor UTF-16, with the line number if known */
+/** Decodes a whole file. `name` is its name in errors. @throws Failure if it is not text in its encoding */
 export function decodeText(bytes: Uint8Array, name: string): string {
-  const { encoding, mark } = encodingOf(bytes);
-  const text = new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
+  const encoding = getBOMEncoding(bytes) ?? 'utf-8';
+  let text: string;
   try {
-    return text.decode(bytes.subarray(mark));
+    text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
-    throw new Failure(`${name}${lineOfDamage(bytes, encoding)} is not ${encoding.toUpperCase()} text. Save the file as UTF-8.`);
+    const place = encoding === 'utf-8' ? `${name}, line ${firstInvalidLine(bytes)},` : name;
+    throw new Failure(`${place} is not ${encoding.toUpperCase()} text. Save the file as UTF-8.`);
   }
+  if (text.includes('\0')) throw new Failure(`${name} ${HAS_NUL}`);
+  return text;
+}
+
+/** Returns the number of the first line that is not UTF-8. */
+function firstInvalidLine(bytes: Uint8Array): number {
+  const lines = Buffer.from(bytes).toString('latin1').split('\n');
+  return lines.findIndex((line) => !isUtf8(Buffer.from(line, 'latin1'))) + 1;
 }
 
 /**
- * Converts a stream to UTF-8 and drops its byte order mark. Anything that is not UTF-16 passes through unchanged, since it may be binary.
+ * Converts a stream to UTF-8 and drops its byte order mark. UTF-8 is not checked here, so that the reader can name the invalid line.
  * @throws Failure for invalid UTF-16
  */
-export async function* recodeToUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let start: Uint8Array | undefined = new Uint8Array();
-  let recode: (chunk?: Uint8Array) => Uint8Array = (chunk = new Uint8Array()) => chunk;
-  const begun = (bytes: Uint8Array): Uint8Array => {
-    const { encoding, mark } = encodingOf(bytes);
-    if (encoding !== 'utf-8') recode = recoder(encoding);
-    start = undefined;
-    return recode(bytes.subarray(mark));
-  };
-  for await (const chunk of chunks) {
-    if (start === undefined) yield recode(chunk);
-    else {
-      start = start.length === 0 ? chunk : Buffer.concat([start, chunk]);
-      if (canDetectEncoding(start)) yield begun(start);
+export async function* recodeToUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+  const stream = withWholeMark(chunks);
+  const { value: start = Buffer.alloc(0) } = await stream.next();
+  const encoding = getBOMEncoding(start);
+  try {
+    if (encoding === null || encoding === 'utf-8') {
+      yield start.subarray(encoding === null ? 0 : MARK_BYTES);
+      return yield* stream;
     }
+    const recode = recoder(encoding);
+    yield recode(start);
+    for await (const chunk of stream) yield recode(chunk);
+    yield recode();
+  } finally {
+    await stream.return(undefined);
   }
-  if (start !== undefined) yield begun(start);
-  yield recode();
 }
 
-/** Reports whether there are enough bytes for {@link encodingOf} to give its final answer. */
-function canDetectEncoding(start: Uint8Array): boolean {
-  const [a, b] = start;
-  if (a === 0xef && b === 0xbb) return start.length >= 3;
-  const oneIsNul = (a === 0) !== (b === 0);
-  return start.length >= (oneIsNul ? 4 : 2);
+/** Joins the first chunks, so that a byte order mark is not split. A shorter line, as a user types it, does not wait for more. */
+async function* withWholeMark(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer, undefined> {
+  let start: Buffer | undefined = Buffer.alloc(0);
+  for await (const chunk of chunks) {
+    if (start === undefined) yield chunk;
+    else {
+      start = Buffer.concat([start, chunk]);
+      if (start.length < MARK_BYTES && !start.includes('\n')) continue;
+      yield start;
+      start = undefined;
+    }
+  }
+  if (start !== undefined) yield start;
 }
 
 /** Returns a function that converts each chunk to UTF-8. Call it without a chunk at the end. */
-function recoder(encoding: TextEncodingName): (chunk?: Uint8Array) => Uint8Array {
-  const decoder = new TextDecoder(encoding, { fatal: true, ignoreBOM: true });
+function recoder(encoding: string): (chunk?: Uint8Array) => Buffer {
+  const decoder = new TextDecoder(encoding, { fatal: true });
   return (chunk) => {
     try {
       return Buffer.from(decoder.decode(chunk, { stream: chunk !== undefined }));
@@ -77,22 +76,4 @@ function recoder(encoding: TextEncodingName): (chunk?: Uint8Array) => Uint8Array
       throw new Failure(`The input starts as ${encoding.toUpperCase()} text, but is invalid from here on. Save the file as UTF-8.`);
     }
   };
-}
-
-/** Returns the first line that does not decode, as a message fragment such as `, line 3,`. */
-function lineOfDamage(bytes: Uint8Array, encoding: TextEncodingName): string {
-  if (encoding !== 'utf-8') return '';
-  const decoder = new TextDecoder('utf-8', { fatal: true });
-  let line = 1;
-  for (let start = 0; start < bytes.length; line++) {
-    const end = bytes.indexOf(0x0a, start);
-    const stop = end === -1 ? bytes.length : end + 1;
-    try {
-      decoder.decode(bytes.subarray(start, stop));
-    } catch {
-      return `, line ${line},`;
-    }
-    start = stop;
-  }
-  return '';
 }

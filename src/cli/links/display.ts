@@ -2,10 +2,11 @@
  * Formats cluster links, their problems and their mirrored topics. Names and messages may come from the source cluster, so all of them are
  * escaped before they reach the terminal.
  */
-import { createColors } from 'picocolors';
+
 import { printable } from '../../base/format-value.ts';
 import type { LinkFinding, MirrorPartition, MirrorTopic } from '../../client/index.ts';
 import { hasLag, lagOfMirrors } from '../../contracts/mirror-lag.ts';
+import { coloursOf } from '../output/colours.ts';
 import { integerText, shortDuration } from '../output/format.ts';
 import { table } from '../output/table.ts';
 
@@ -13,7 +14,7 @@ import { table } from '../output/table.ts';
 const MAX_NAMED = 10;
 
 export function findingLines(findings: readonly LinkFinding[], colour: boolean): string[] {
-  const { red, yellow, dim } = createColors(colour);
+  const { red, yellow, dim } = coloursOf(colour);
   const marks: Readonly<Record<string, string>> = { error: red('ERROR'), warning: yellow('WARNING') };
   return findings.flatMap(({ severity, kind, message, subjects, count }) => [
     '',

@@ -1,14 +1,10 @@
-/** Converts bytes to base64 and back without loss. */
+/** Reads the base64 in lines of records. */
 import { fromBase64 as decode } from '../../base/base64.ts';
 import { quoted } from '../../base/format-value.ts';
 import { Failure } from '../failures.ts';
 
 /** The encoding of keys, values and header values in a line. */
 export type RecordEncoding = 'text' | 'base64';
-
-export function toBase64(bytes: Uint8Array): string {
-  return buffer(bytes).toString('base64');
-}
 
 /** Decodes base64, or throws a {@link Failure} that says what is wrong. */
 export function fromBase64(text: string): Uint8Array {

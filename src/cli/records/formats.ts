@@ -1,10 +1,12 @@
 /** Formats records as lines and parses them back. `produce` reads what `consume` prints in the same format. JSON is in json.ts. */
+
 import { isUtf8 } from 'node:buffer';
 import { quoted } from '../../base/format-value.ts';
 import type { ConsumerRecord } from '../../client/index.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { Failure } from '../failures.ts';
-import { buffer, fromBase64, type RecordEncoding, toBase64 } from './base64.ts';
+import { HAS_NUL } from '../files/text.ts';
+import { buffer, fromBase64, type RecordEncoding } from './base64.ts';
 import { type DecodedParts, type LineRecord, type ReadOptions, readJson, writeDecodedJson, writeJson } from './json.ts';
 
 export type RecordFormat = 'value' | 'key-value' | 'json';
@@ -26,6 +28,7 @@ export interface ParseOptions extends LineOptions, ReadOptions {
  * be confused with data.
  */
 const NULL = '-';
+const FOR_BINARY = 'Send binary data as base64, with --encoding base64.';
 const TAB = Buffer.from('\t');
 const nothing = new Uint8Array();
 
@@ -45,23 +48,27 @@ export function decodedLine(format: RecordFormat, record: ConsumerRecord, decode
 }
 
 function base64(bytes: Uint8Array | null): string {
-  return bytes === null ? NULL : toBase64(bytes);
+  return bytes === null ? NULL : bytes.toBase64();
 }
 
 /** Formats headers as `NAME:VALUE,…`, with names and values in base64. */
 function headersText(headers: readonly RecordHeader[]): string {
-  return headers.map(({ key, value }) => `${toBase64(Buffer.from(key))}:${base64(value)}`).join(',');
+  return headers.map(({ key, value }) => `${Buffer.from(key).toBase64()}:${base64(value)}`).join(',');
 }
 
 /** Returns a parser that turns a line into a record, or undefined if the line has none. It throws {@link Failure} for an invalid line. */
 export function lineParser(options: ParseOptions): (line: Uint8Array) => LineRecord | undefined {
+  const parse = textParser(options);
+  return (line) => {
+    if (line.includes(0)) throw new Failure(`The line ${HAS_NUL} ${FOR_BINARY}`);
+    if (!isUtf8(line)) throw new Failure(`The line is not UTF-8 text. Save the file as UTF-8. ${FOR_BINARY}`);
+    return parse(line);
+  };
+}
+
+function textParser(options: ParseOptions): (line: Uint8Array) => LineRecord | undefined {
   const { format, encoding, keySeparator } = options;
-  if (format === 'json') {
-    return (line) => {
-      if (!isUtf8(line)) throw new Failure('The line is not UTF-8 text. Save the file as UTF-8.');
-      return readJson(buffer(line).toString(), options);
-    };
-  }
+  if (format === 'json') return (line) => readJson(buffer(line).toString(), options);
   const decode = decoder(options);
   if (format === 'value') return (line) => ({ key: null, value: decode(line) });
   const separator = Buffer.from(keySeparator);

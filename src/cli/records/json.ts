@@ -10,7 +10,7 @@ import { headersOfCopy } from '../../record/job-id.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { timeOf } from '../arguments/times.ts';
 import { Failure } from '../failures.ts';
-import { buffer, fromBase64, type RecordEncoding, toBase64 } from './base64.ts';
+import { buffer, fromBase64, type RecordEncoding } from './base64.ts';
 
 /** The fields of a line. `topic` and `offset` say where a record came from. A Base64 field takes precedence over its plain counterpart. */
 const FIELDS: readonly string[] = [
@@ -52,7 +52,7 @@ export function writeDecodedJson(record: ConsumerRecord, decoded: DecodedParts):
 
 /** Formats a record as a JSON line. Invalid UTF-8 becomes U+FFFD in the text, so the exact bytes are then added in a Base64 field. */
 export function writeJson({ topic, partition, offset, timestamp, key, value, headers }: ConsumerRecord, encoding: RecordEncoding): string {
-  const base64: BytesToText = (bytes) => (bytes === null ? null : toBase64(bytes));
+  const base64: BytesToText = (bytes) => (bytes === null ? null : bytes.toBase64());
   const text: BytesToText = encoding === 'base64' ? base64 : (bytes) => (bytes === null ? null : buffer(bytes).toString());
   const fits = (bytes: Uint8Array | null): boolean => bytes === null || encoding === 'base64' || isUtf8(bytes);
   const object = headersObject(headers, text);
@@ -74,7 +74,7 @@ export function writeJson({ topic, partition, offset, timestamp, key, value, hea
 /** Converts headers to an object. A repeated name gets an array of its values. */
 function headersObject(headers: readonly RecordHeader[], text: BytesToText) {
   const values = new Map<string, (string | null)[]>();
-  for (const { key, value } of headers) values.set(key, [...(values.get(key) ?? []), text(value)]);
+  for (const { key, value } of headers) values.getOrInsert(key, []).push(text(value));
   return Object.fromEntries([...values].map(([key, all]) => [key, all.length === 1 ? all[0] : all]));
 }
 
@@ -148,15 +148,19 @@ function checkDecoded(line: JsonLine, name: string, isEncoded: boolean, form: st
     throw new Failure(`The line's form is ${formatValue(own)}. Give it with --form.`);
 }
 
+/** What to do with a file that is one JSON array of records. */
+export const ONE_PER_LINE = "Write one record per line, as `jq -c '.[]'` does.";
+
 /** Parses a line. It requires a value and rejects unknown fields, because a typo would otherwise turn the record into a tombstone. */
 function parseLine(text: string): JsonLine {
+  if (text.startsWith('[')) throw new Failure(`The input is a JSON array. ${ONE_PER_LINE}`);
   let line: unknown;
   try {
     line = JSON.parse(text);
   } catch (error) {
     throw new Failure(`The line is not JSON: ${sentenceOf(error)} Write one record per line, as \`jq -c\` does.`);
   }
-  if (typeof line !== 'object' || line === null || Array.isArray(line))
+  if (typeof line !== 'object' || line === null)
     throw new Failure(`The line is ${formatValue(line)}, but a record must be an object such as {"key":"a","value":"b"}.`);
   const unknown = Object.keys(line).find((name) => !FIELDS.includes(name));
   if (unknown !== undefined) {

@@ -1,8 +1,6 @@
-/** Splits a byte stream into lines. The input on stdin does not have to be text. */
+/** Splits a byte stream into lines. */
+import { CARRIAGE_RETURN, LINE_FEED } from '../../platform/line-feeds.ts';
 import { Failure } from '../failures.ts';
-
-const LINE_END = 0x0a;
-export const CARRIAGE_RETURN = 0x0d;
 
 /** Longer lines are rejected, because no record can be that large (message.max.bytes is at most 64 MiB). */
 export const MAX_LINE_BYTES = 96 * 2 ** 20;
@@ -22,7 +20,7 @@ export async function* lineChunks(
   for await (const chunk of chunks) {
     const lines: Uint8Array[] = [];
     let start = 0;
-    for (let end = chunk.indexOf(LINE_END); end !== -1; end = chunk.indexOf(LINE_END, start)) {
+    for (let end = chunk.indexOf(LINE_FEED); end !== -1; end = chunk.indexOf(LINE_FEED, start)) {
       const line = join(rest, chunk.subarray(start, end));
       lines.push(line.at(-1) === CARRIAGE_RETURN ? line.subarray(0, -1) : line);
       rest = [];

@@ -39,7 +39,7 @@ async function fetchTopicSettings(admin: Admin, topic: string, call: Call): Prom
     const { configs } = await admin.describeConfigs({ topic }, call);
     return new Map(configs.map(({ key, value }) => [key, value]));
   } catch (error) {
-    // Brokers of older releases do not report topic settings.
+    // The caller may lack the right to describe the topic's settings.
     if (error instanceof FlotillaError && !call.signal.aborted) return new Map();
     throw error;
   }

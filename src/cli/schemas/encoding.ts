@@ -2,6 +2,7 @@
  * `produce --schema`: encodes JSON input with a schema, in Confluent's wire format. With `--key-format` or `--value-format`, it instead
  * writes a binary number, as Kafka's serializers such as LongSerializer do.
  */
+
 import { isUtf8 } from 'node:buffer';
 import { sentenceOf } from '../../base/errors.ts';
 import type { SchemaAdmin } from '../../client/index.ts';
@@ -16,6 +17,7 @@ import type { SchemaChoice } from '../arguments/schema-values.ts';
 import { Failure, UsageError } from '../failures.ts';
 import { buffer } from '../records/base64.ts';
 import type { LineRecord } from '../records/json.ts';
+import { ONE_PER_LINE } from '../records/json.ts';
 import type { Session } from '../session.ts';
 import { fetchSchema, parseSchema } from './parsing.ts';
 import { registerFile } from './registration.ts';
@@ -126,9 +128,11 @@ async function loadChosenSchema(
 
 function parsePart(json: Uint8Array, part: RecordPart): unknown {
   if (!isUtf8(json)) throw new Failure('The line is not UTF-8 text. Save the file as UTF-8.');
+  const text = buffer(json).toString();
   try {
-    return parseText(buffer(json).toString());
+    return parseText(text);
   } catch (error) {
+    if (text.trim() === '[') throw new Failure(`The input is an indented JSON array. ${ONE_PER_LINE}`);
     const reason = (error as ValueError).reason.replace(/^the \w+/, `The ${part}`);
     throw new Failure(`${sentenceOf(reason)} Write one record per line, and put quotes around strings.`);
   }

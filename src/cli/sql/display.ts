@@ -2,12 +2,12 @@
 
 import { closeSync, openSync, writeFileSync } from 'node:fs';
 import { stripVTControlCharacters } from 'node:util';
-import { createColors } from 'picocolors';
 import { sentenceOf } from '../../base/errors.ts';
 import { printable } from '../../base/format-value.ts';
 import { PRIVATE_FILE } from '../../platform/disk/private.ts';
 import type { SqlFormat } from '../arguments/sql-values.ts';
 import { Exit, Failure } from '../failures.ts';
+import { type Colours, coloursOf } from '../output/colours.ts';
 import { printableJson } from '../output/terminal-text.ts';
 import type { Session } from '../session.ts';
 
@@ -17,7 +17,7 @@ import type { Session } from '../session.ts';
  */
 export class Display implements Disposable {
   format: SqlFormat;
-  readonly colours: ReturnType<typeof createColors>;
+  readonly colours: Colours;
   readonly #session: Session;
   #spool: number | undefined;
   #resultLines = 0;
@@ -25,7 +25,7 @@ export class Display implements Disposable {
 
   constructor(session: Session, format: SqlFormat) {
     this.format = format;
-    this.colours = createColors(session.colour);
+    this.colours = coloursOf(session.colour);
     this.#session = session;
   }
 

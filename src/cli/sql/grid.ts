@@ -1,7 +1,7 @@
 /** Lays rows out in columns. Unlike `output/table.ts`, it takes rows incrementally, and fits them to a terminal. */
 import { printable } from '../../base/format-value.ts';
 import { type JsonNode, printJson } from '../../base/json/tree.ts';
-import { shorten, widthOf, wrapText } from './width.ts';
+import { shorten, widthOf, wrapText } from '../output/width.ts';
 
 export interface Column {
   readonly name: string;

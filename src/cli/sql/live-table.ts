@@ -2,11 +2,11 @@
 import { type JsonNode, JsonNumber, printJson } from '../../base/json/tree.ts';
 import type { QueryHeader } from '../../contracts/sql-http.ts';
 import { count, integerText } from '../output/format.ts';
+import { shorten } from '../output/width.ts';
 import type { ResultRow } from './api.ts';
 import type { Display } from './display.ts';
 import { type Cells, cellOf, Grid } from './grid.ts';
 import { columnsOf, type Printer } from './printers.ts';
-import { shorten } from './width.ts';
 
 const FRAME_MS = 100;
 /** Past either limit, the rows that have not changed for longest are forgotten. */

@@ -2,13 +2,11 @@
  * Builds the dependencies that `src/worker` needs from the command line, both for a running worker and for the commands that only inspect
  * plugins.
  */
-import nodeModule from 'node:module';
 import type { WorkerConfig } from '../../worker/config/config.ts';
 import type { WorkerSetup } from '../../worker/thread-options.ts';
 import { cacheDirectory } from '../bundle/cache.ts';
 import { bundledCommand } from '../bundle/launch.ts';
 import { EXTENSION, ROOT_URL } from '../bundle/layout.ts';
-import { Failure } from '../failures.ts';
 import { parseProperties } from '../files/properties.ts';
 import { decodeText } from '../files/text.ts';
 import type { Session } from '../session.ts';
@@ -17,10 +15,8 @@ import { pluginPlaces } from './config.ts';
 /** The environment variables that a connector's thread inherits. They describe the machine, and none of them holds a login. */
 const KEPT = ['TZ', 'LANG', 'LC_ALL', 'NODE_ENV', 'TMPDIR', 'TEMP', 'SystemRoot'];
 
-/** Builds the dependencies that a worker gets from the command line. @throws Failure if this Node is too old */
+/** Builds the dependencies that a worker gets from the command line. */
 export function workerParts({ streams: { env }, signal }: Session, config: WorkerConfig): Omit<WorkerSetup, 'access' | 'log' | 'note'> {
-  if (typeof nodeModule.registerHooks !== 'function')
-    throw new Failure(`Connectors need Node 22.15 or newer, and this is Node ${process.versions.node}.`);
   const cache = cacheDirectory();
   // Pass Node's compile cache on to the threads, which do not inherit it. Without it, each thread would load the TypeScript compiler.
   const compiled = env['NODE_DISABLE_COMPILE_CACHE'] ? undefined : env['NODE_COMPILE_CACHE'] || cache;

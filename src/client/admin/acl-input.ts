@@ -40,7 +40,7 @@ export interface OwnerCheck {
    * true.
    */
   readonly stamp?: string;
-  /** Whether ACLs on secrets, paths and cloud identities apply. That requires an authorizer and feature level 13. */
+  /** Whether ACLs on secrets, paths and cloud identities apply. That requires an authorizer. */
   readonly hasGrants: boolean;
 }
 

@@ -100,14 +100,11 @@ export class AclAdmin {
     return { allowed, reason: reason as AccessDecision['reason'], ...(acl && { acl: aclOf(acl) }), ...(group && { group }) };
   }
 
-  /**
-   * Checks whether a user still exists, for a service that acts on that user's behalf. A broker of an earlier release always says
-   * `present`.
-   */
+  /** Checks whether a user still exists, for a service that acts on that user's behalf. */
   async checkOwner(owner: { readonly principal: string } & LoginChoice, options?: CallOptions): Promise<OwnerCheck> {
     const question = readCheck({ ...owner, operation: 'describe', resourceType: 'cluster' }, 'owner');
     const { ownerState, stamp, hasGrants } = await this.#check(question, this.#read('acls.checkOwner', options));
-    return { state: (ownerState || 'present') as OwnerCheck['state'], ...(stamp && { stamp }), hasGrants };
+    return { state: ownerState as OwnerCheck['state'], ...(stamp && { stamp }), hasGrants };
   }
 
   #check({ host = '', resourceName = '', stamp = '', groups, ...fields }: AccessCheck & LoginChoice, call: CallOptions) {

@@ -219,8 +219,7 @@ export class Admin {
    * Sets and removes settings of a broker or of the cluster atomically. Cluster settings apply to every broker that does not override them.
    * The change takes effect without a restart. Kafka: IncrementalAlterConfigs of brokers (KIP-226, KIP-339).
    * @param brokerId the broker, or undefined for the cluster
-   * @throws INVALID_CONFIG (the setting is unknown, invalid, not dynamic, or conflicts with a topic's), INVALID_REQUEST (no such broker),
-   *   UNSUPPORTED_VERSION
+   * @throws INVALID_CONFIG (the setting is unknown, invalid, not dynamic, or conflicts with a topic's), INVALID_REQUEST (no such broker)
    */
   async alterBrokerConfigs(brokerId: number | undefined, change: BrokerConfigChange, options?: ChangeOptions): Promise<void> {
     // On the wire 0 means the cluster. A caller cannot pass 0, since a Kafka user may mean broker 0 by it.
@@ -267,22 +266,22 @@ export class Admin {
    * partitions afterwards, so records with the same key are not ordered across the change. Consumers see the new partitions at
    * once, and partitioners within 10 s. A consumer of the entire topic reads them from the beginning. Kafka: CreatePartitions (KIP-195).
    * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_PARTITIONS (fewer than it has), INVALID_REPLICATION_FACTOR,
-   *   INVALID_REQUEST (the topic is compacted and has records, and `force` is not set), UNSUPPORTED_VERSION
+   *   INVALID_REQUEST (the topic is compacted and has records, and `force` is not set)
    */
-  createPartitions(topic: string, partitions: number, options?: CreatePartitionsOptions): Promise<void> {
-    return this.#createPartitions('createPartitions', topic, partitions, options);
-  }
-
-  /** @deprecated Use {@link createPartitions}. */
-  growTopic(topic: string, partitions: number, options?: TopicChangeOptions): Promise<void> {
-    return this.#createPartitions('growTopic', topic, partitions, options);
+  async createPartitions(topic: string, partitions: number, options?: CreatePartitionsOptions): Promise<void> {
+    const { topicId, force = false, ...call } = this.#read('createPartitions', options, { ...operateTopicReads, force: flag });
+    const value = { topic: topicName(topic, 'topic'), topicId: idToWire(topicId), partitions: partitionCount(partitions, 'partitions') };
+    await operate(this.#changes, { case: 'growTopic', value: { ...value, force } }, call);
+    // Let this client's producers and consumers see the new partitions at once.
+    const { metadata } = this.#cluster;
+    if (metadata.cached(topic) !== undefined) await metadata.refresh().catch(() => {});
   }
 
   /**
    * Changes the number of replicas of each partition of a topic. New replicas go to live, active brokers, preferring other racks and then
    * the least loaded brokers. If replicas are removed, the preferred leader and live, intact replicas are kept first. Resolves once the
    * change is committed. Use {@link listReassignments} to follow the moves.
-   * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REPLICATION_FACTOR, REASSIGNMENT_IN_PROGRESS, UNSUPPORTED_VERSION
+   * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REPLICATION_FACTOR, REASSIGNMENT_IN_PROGRESS
    */
   async setReplicationFactor(topic: string, replicas: number, options?: TopicChangeOptions): Promise<void> {
     const { topicId, ...call } = this.#read('setReplicationFactor', options, operateTopicReads);
@@ -316,7 +315,7 @@ export class Admin {
    * Resolves once the change is committed. Setting the current state is not an error. `force` overrides INELIGIBLE_REPLICA. Steps that are
    * impossible then wait until they become possible.
    * @throws INELIGIBLE_REPLICA (partitions would lose their majority, or replicas have nowhere to go; the message has details and advice),
-   *   INVALID_REQUEST (a voter of the metadata quorum cannot leave), BROKER_ID_NOT_REGISTERED, UNSUPPORTED_VERSION
+   *   INVALID_REQUEST (a voter of the metadata quorum cannot leave), BROKER_ID_NOT_REGISTERED
    */
   async changeBrokerState(
     brokerId: number,
@@ -399,7 +398,7 @@ export class Admin {
    * Lists the transactional ids that the caller may describe, sorted, each with its newest transaction. It asks every live broker, so ids
    * that currently have no coordinator are missing. With `openOnly` (default: false), it lists only the ids whose transaction is ongoing,
    * committing or aborting. Kafka: ListTransactions (KIP-664).
-   * @throws UNSUPPORTED_VERSION (a broker's release has no transactions), REQUEST_TIMED_OUT (also if some coordinator has no leader)
+   * @throws REQUEST_TIMED_OUT (also if some coordinator has no leader)
    */
   async listTransactions(options?: CallOptions & { readonly openOnly?: boolean | undefined }): Promise<TransactionDescription[]> {
     const { openOnly = false, ...call } = this.#read('listTransactions', options, { ...callReads, openOnly: flag });
@@ -408,7 +407,7 @@ export class Admin {
 
   /**
    * Returns a transactional id with its newest transaction. Kafka: DescribeTransactions (KIP-664).
-   * @throws TRANSACTIONAL_ID_NOT_FOUND, UNSUPPORTED_VERSION
+   * @throws TRANSACTIONAL_ID_NOT_FOUND
    */
   async describeTransaction(transactionalId: string, options?: CallOptions): Promise<TransactionDescription> {
     const call = this.#read('describeTransaction', options, callReads);
@@ -419,7 +418,7 @@ export class Admin {
    * Aborts the open transaction of an id, as its timeout would. The producer gets TRANSACTION_ABORTED and may begin another. Returns true
    * once the abort is durable, or false if no transaction was open. If a response is lost, the call is retried. It then returns false, or
    * aborts the producer's next transaction.
-   * @throws TRANSACTIONAL_ID_NOT_FOUND, INVALID_TXN_STATE (it is committing), UNSUPPORTED_VERSION
+   * @throws TRANSACTIONAL_ID_NOT_FOUND, INVALID_TXN_STATE (it is committing)
    */
   async abortTransaction(transactionalId: string, options?: CallOptions): Promise<boolean> {
     const call = this.#read('abortTransaction', options, callReads);
@@ -484,7 +483,7 @@ export class Admin {
    * meanwhile. Requesting the current or pending assignment is not an error. The request overrules a move of the balancer, and pins the
    * partitions unless their `pin` is false. Kafka: AlterPartitionReassignments (KIP-455).
    * @throws UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REPLICA_ASSIGNMENT (the list is empty, or a broker is unknown, down,
-   *   listed twice or has no room), REASSIGNMENT_IN_PROGRESS (another requested move is running: cancel it or wait), UNSUPPORTED_VERSION,
+   *   listed twice or has no room), REASSIGNMENT_IN_PROGRESS (another requested move is running: cancel it or wait),
    *   INVALID_REQUEST (a partition is listed twice, or there are more than 1000)
    */
   async reassignPartitions(partitions: readonly PartitionReassignment[], options?: ChangeOptions): Promise<void> {
@@ -511,7 +510,7 @@ export class Admin {
   /**
    * Returns the balancer's mode, the moves in progress with their reasons, the repairs that are not possible with what they need, and how
    * full the brokers are. The figures are those of the balancer's last review, and may be about ten seconds old.
-   * @throws NOT_CONTROLLER (no controller is active), UNSUPPORTED_VERSION (its release has no balancer), CLUSTER_AUTHORIZATION_FAILED
+   * @throws NOT_CONTROLLER (no controller is active), CLUSTER_AUTHORIZATION_FAILED
    */
   async balancerStatus(options?: CallOptions): Promise<BalancerStatus> {
     return balancerStatus(this.#cluster, this.#read('balancerStatus', options, callReads));
@@ -542,8 +541,7 @@ export class Admin {
    * knows was given out, and the partition's `recoveries` in {@link listTopics} say where. With `empty`, `force` only lets the restart
    * proceed while the bucket cannot be read.
    * @throws INELIGIBLE_REPLICA (a majority is available, the survivor is missing or down, or `empty` is set although a replica may be
-   *   usable), INVALID_REQUEST (the partition was recovered after the plan was made, or the bucket cannot be read), UNKNOWN_TOPIC_ID,
-   *   UNSUPPORTED_VERSION
+   *   usable), INVALID_REQUEST (the partition was recovered after the plan was made, or the bucket cannot be read), UNKNOWN_TOPIC_ID
    */
   async recoverPartition(
     plan: RecoveryPlan,
@@ -564,7 +562,7 @@ export class Admin {
    * after the backup are lost. Their offsets stay unused, and the partition's `recoveries` in {@link listTopics} say where new records
    * begin. A second call waits for the first, or reports `isRepeat`.
    * @throws RESOURCE_NOT_FOUND (no backup has the partition, or the backup is not whole), INELIGIBLE_REPLICA (a replica may be usable),
-   * INVALID_REQUEST (the topic does not allow it, or the plan is outdated), INVALID_CONFIG, STORAGE_ERROR, UNSUPPORTED_VERSION
+   * INVALID_REQUEST (the topic does not allow it, or the plan is outdated), INVALID_CONFIG, STORAGE_ERROR
    */
   async restorePartition(plan: RecoveryPlan, options: RestorePartitionOptions): Promise<RestoreReport> {
     return restorePartition(this.#cluster, plan, options);
@@ -590,7 +588,7 @@ export class Admin {
   /**
    * Returns how far the restore of a topic is. It has finished when `waiting` is 0.
    * @param name the name of the restored topic
-   * @throws RESOURCE_NOT_FOUND (no restored topic has the name), UNSUPPORTED_VERSION
+   * @throws RESOURCE_NOT_FOUND (no restored topic has the name)
    */
   async describeRestore(name: string, options?: CallOptions): Promise<RestoreProgress> {
     return describeRestore(this.#cluster, name, this.#read('describeRestore', options, callReads));
@@ -598,7 +596,7 @@ export class Admin {
 
   /**
    * Lists the cluster's backups, newest first, and the deleted topics that {@link restoreTopic} can still bring back.
-   * @throws INVALID_CONFIG (there is no store, or it refuses), INVALID_REQUEST (`until` is before `since`), UNSUPPORTED_VERSION
+   * @throws INVALID_CONFIG (there is no store, or it refuses), INVALID_REQUEST (`until` is before `since`)
    */
   async listBackups(options?: ListBackupsOptions): Promise<BackupList> {
     return listBackups(this.#cluster, options);
@@ -635,7 +633,7 @@ export class Admin {
   /**
    * Makes a backup of all that was committed before this call, and verifies it. In the result, `staleCount` is the number of partitions
    * that could not be captured, and `lostCount` that of ranges of records that the store has lost.
-   * @throws INVALID_CONFIG (backups are off), UNSUPPORTED_VERSION, STORAGE_ERROR, BROKER_NOT_AVAILABLE
+   * @throws INVALID_CONFIG (backups are off), STORAGE_ERROR, BROKER_NOT_AVAILABLE
    */
   async createBackup(options?: CreateBackupOptions): Promise<CreatedBackup> {
     return createBackup(this.#cluster, this.#read('createBackup', options, { ...callReads, full: flag, pin: flag }));
@@ -644,7 +642,7 @@ export class Admin {
   /**
    * Keeps a backup, and all objects that it needs, until {@link unpinBackup}. It then verifies the backup. A backup that is not whole is
    * pinned too, so check `lostCount`, `staleCount` and `unreadable`. The default timeout is 10 minutes.
-   * @throws RESOURCE_NOT_FOUND, INVALID_CONFIG (there is no store), UNSUPPORTED_VERSION, STORAGE_ERROR, BROKER_NOT_AVAILABLE
+   * @throws RESOURCE_NOT_FOUND, INVALID_CONFIG (there is no store), STORAGE_ERROR, BROKER_NOT_AVAILABLE
    */
   async pinBackup(id: string, options?: CallOptions): Promise<PinnedBackup> {
     return pinBackup(this.#cluster, text(id, 'id'), this.#read('pinBackup', options, callReads));
@@ -661,7 +659,7 @@ export class Admin {
   /**
    * Has the leaders check the objects of all partitions, and lists the records that are neither in the store nor on the disks. Wrong bytes
    * in an object count only once a reader or a full backup has met them. A long history may need a higher `timeoutMs`.
-   * @throws INVALID_CONFIG (there is no store), UNSUPPORTED_VERSION, STORAGE_ERROR, BROKER_NOT_AVAILABLE
+   * @throws INVALID_CONFIG (there is no store), STORAGE_ERROR, BROKER_NOT_AVAILABLE
    */
   async lostRecords(options?: CallOptions): Promise<readonly LostRecords[]> {
     return (await acceptLoss(this.#cluster, [], this.#read('lostRecords', options, callReads))).lost;
@@ -687,7 +685,7 @@ export class Admin {
   /** Returns each broker's release, feature levels and disk state, without its replicas. A broker that does not respond has an error. */
   async brokerReports(options?: CallOptions): Promise<readonly BrokerReportResult[]> {
     const { brokers } = await fetchClusterReport(this.#cluster, { replicas: false }, this.#read('brokerReports', options, callReads));
-    return brokers.map((broker) => ({ ...broker, report: broker.told }));
+    return brokers;
   }
 
   /**
@@ -697,16 +695,6 @@ export class Admin {
    */
   async survey(options?: CallOptions): Promise<Survey> {
     return Survey.begin(this.#cluster, this.#read('survey', options, callReads));
-  }
-
-  /** Implements `createPartitions` and `growTopic`. `name` is the method that the caller used, for error messages. */
-  async #createPartitions(name: string, topic: string, partitions: number, options: unknown): Promise<void> {
-    const { topicId, force = false, ...call } = this.#read(name, options, { ...operateTopicReads, force: flag });
-    const value = { topic: topicName(topic, 'topic'), topicId: idToWire(topicId), partitions: partitionCount(partitions, 'partitions') };
-    await operate(this.#changes, { case: 'growTopic', value: { ...value, force } }, call);
-    // Let this client's producers and consumers see the new partitions at once.
-    const { metadata } = this.#cluster;
-    if (metadata.cached(topic) !== undefined) await metadata.refresh().catch(() => {});
   }
 
   #read<Options extends object>(call: string, options: unknown, reads: OptionReaders<Options>): Partial<Options> {

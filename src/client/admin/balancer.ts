@@ -5,7 +5,7 @@ import type { CallOptions } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { fetchClusterReport } from '../health/fetch-reports.ts';
 import { reportsOf } from '../health/partitions.ts';
-import { FIRST_BALANCER_LEVEL, newestBalancerReport } from '../health/view.ts';
+import { newestBalancerReport } from '../health/view.ts';
 import { listReassignments, type OngoingReassignment } from './reassignments.ts';
 
 /** What the balancer is doing, and what it cannot do. */
@@ -20,12 +20,8 @@ export async function balancerStatus(cluster: Cluster, options: CallOptions): Pr
   const reports = reportsOf(clusterReport);
   const report = newestBalancerReport(reports);
   if (report !== undefined) return withMoves(report, await listReassignments(cluster, [], options));
-  const refusal = clusterReport.brokers.map(({ told }) => told).find((told) => told instanceof FlotillaError);
+  const refusal = clusterReport.brokers.map(({ report }) => report).find((report) => report instanceof FlotillaError);
   if (reports.size === 0 && refusal !== undefined) throw refusal;
-  const controller = [...reports].find(([brokerId, { controllerId }]) => brokerId === controllerId)?.[1];
-  if (controller !== undefined && (controller.features?.max ?? 0) < FIRST_BALANCER_LEVEL) {
-    throw new FlotillaError('UNSUPPORTED_VERSION', 'The active controller runs a release without the balancer. Upgrade the brokers.');
-  }
   throw new FlotillaError('NOT_CONTROLLER', 'No active controller has answered. Run flotilla cluster health, or try again.');
 }
 

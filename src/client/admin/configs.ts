@@ -32,7 +32,7 @@ export interface ConfigDescription {
   readonly configs: readonly DescribedConfig[];
   /** For a topic, the broker whose settings the topic inherits in this response. Other brokers may have different files. */
   readonly brokerId: number | undefined;
-  /** For a topic, the bytes of the largest batch that this broker can store, whatever `max.message.bytes` says. Older brokers omit it. */
+  /** For a topic, the bytes of the largest batch that this broker can store, whatever `max.message.bytes` says. */
   readonly largestBatchBytes?: number | undefined;
 }
 

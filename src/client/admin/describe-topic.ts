@@ -1,6 +1,5 @@
 /** Describes a topic from its partition leaders, and adds the transactional ids, which only the coordinators know. */
 import { create } from '@bufbuild/protobuf';
-import { hex } from '../../base/bytes.ts';
 import { Admin, DescribeTopicRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type CallOptions, callAny } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
@@ -15,7 +14,7 @@ export async function describeTopic(cluster: Cluster, name: string, options: Cal
   const response = await callAny(cluster, Admin.method.describeTopic, request, ({ error }) => throwIfFinal(error), options);
   const cached = cluster.metadata.cached(name);
   // Refresh the cache if it is behind, because the caller may next read or write the topic as described.
-  if (cached !== undefined && (cached.id !== hex(response.topicId) || cached.partitions.length < response.partitions.length))
+  if (cached !== undefined && (cached.id !== response.topicId.toHex() || cached.partitions.length < response.partitions.length))
     await cluster.metadata.refresh().catch(() => {});
   // Look up transactional ids only if there are open transactions, and not for a mirror of another cluster's topic. A mirror's producer ids
   // belong to that cluster, so this cluster's coordinators do not know them.

@@ -44,12 +44,9 @@ export function queryAllCoordinators<M extends DescMethod>(
   });
 }
 
-/**
- * Throws if some partition of the coordinators' internal topic was not covered by any broker's response. It checks nothing if a broker runs
- * a release that does not report which partitions it covers.
- */
-function checkCoverage(coverages: readonly (Coverage | undefined)[], coordinated: string): void {
-  if (!coverages.every((coverage) => coverage !== undefined)) return;
+/** Throws if some partition of the coordinators' internal topic was not covered by any broker's response. */
+function checkCoverage(reported: readonly (Coverage | undefined)[], coordinated: string): void {
+  const coverages = reported.filter((coverage) => coverage !== undefined);
   const covered = new Set(coverages.flatMap(({ partitions }) => partitions));
   const count = coverages.reduce((most, { partitionCount }) => Math.max(most, partitionCount), 0);
   if (covered.size >= count) return;
@@ -96,10 +93,12 @@ async function queryCoordinator<M extends DescMethod>(
     throwIfAborted(signal);
     if (isRefusal(error)) throw error;
     if (!(error instanceof FlotillaError) || error instanceof UnreachableBrokerError) throw error;
-    // Retrying does not help if the broker's release does not support the call.
-    const code = error.code === 'UNSUPPORTED_VERSION' ? error.code : 'BROKER_NOT_AVAILABLE';
-    throw new FlotillaError(code, `Broker ${brokerId} did not list the ${coordinated} that it coordinates: ${sentenceOf(error)}`, {
-      cause: error,
-    });
+    throw new FlotillaError(
+      'BROKER_NOT_AVAILABLE',
+      `Broker ${brokerId} did not list the ${coordinated} that it coordinates: ${sentenceOf(error)}`,
+      {
+        cause: error,
+      },
+    );
   }
 }

@@ -3,15 +3,15 @@ import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerReportResult } from '../health/reports.ts';
 
 export interface FeatureDescription {
-  /** The level that the cluster uses. Undefined if no broker reports it. */
+  /** The level that the cluster uses. Undefined if no broker has responded. */
   readonly finalized: number | undefined;
-  /** The highest level that all brokers support. Undefined if any broker does not report its range. */
+  /** The highest level that all brokers support. Undefined if any broker did not respond. */
   readonly available: number | undefined;
   /** All brokers, sorted by id. */
   readonly brokers: readonly BrokerFeatures[];
 }
 
-/** A broker's release, and the range of levels that it supports. They are null if it did not respond or is too old to report them. */
+/** A broker's release, and the range of levels that it supports. They are null if it did not respond. */
 export interface BrokerFeatures {
   readonly brokerId: number;
   readonly release: string | null;
@@ -22,7 +22,7 @@ export interface BrokerFeatures {
 }
 
 export function featuresOf(results: readonly BrokerReportResult[]): FeatureDescription {
-  const levels = results.flatMap(({ report }) => (report instanceof FlotillaError ? [] : (report.featureLevel ?? [])));
+  const levels = results.flatMap(({ report }) => (report instanceof FlotillaError ? [] : report.featureLevel));
   const brokers = results.map(brokerFeatures);
   const maxima = brokers.flatMap(({ max }) => max ?? []);
   return {
@@ -35,5 +35,5 @@ export function featuresOf(results: readonly BrokerReportResult[]): FeatureDescr
 function brokerFeatures({ brokerId, report }: BrokerReportResult): BrokerFeatures {
   if (report instanceof FlotillaError) return { brokerId, release: null, min: null, max: null, error: report.message };
   const { release, features } = report;
-  return { brokerId, release: release ?? null, min: features?.min ?? null, max: features?.max ?? null, error: null };
+  return { brokerId, release, min: features.min, max: features.max, error: null };
 }

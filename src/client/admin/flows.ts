@@ -1,5 +1,4 @@
-import { create, type DescMethod, type MessageShape } from '@bufbuild/protobuf';
-import { FlotillaError } from '../../base/errors.ts';
+import { create } from '@bufbuild/protobuf';
 import {
   COMPONENT_TYPES,
   type Component,
@@ -11,7 +10,6 @@ import {
   type SeenMark,
 } from '../../contracts/flows.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
-import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import {
   DescribeFlowsRequestSchema,
   type FlowComponent,
@@ -20,7 +18,7 @@ import {
   MarkFindingSeenRequestSchema,
   type TypeFinding,
 } from '../../gen/flotilla/v1/flows_pb.ts';
-import { type CallOptions, callReads, fromWire, withRetries } from '../cluster/calls.ts';
+import { type CallOptions, callAny, callReads } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { integer, nonEmptyText, oneOf, text } from '../options/values.ts';
 import { readCall } from './input.ts';
@@ -35,8 +33,7 @@ const markReads = {
 
 /**
  * Connectors, queries, streams applications, queues and consumer groups, and what is wrong with them. A caller needs no right on the
- * cluster, and sees only what it may describe. Each call takes `signal` and `timeoutMs` (default 30,000), and throws UNSUPPORTED_VERSION if
- * no broker's release has findings.
+ * cluster, and sees only what it may describe. Each call takes `signal` and `timeoutMs` (default 30,000).
  */
 export class FlowAdmin {
   readonly #cluster: Cluster;
@@ -66,40 +63,31 @@ export class FlowAdmin {
     const read = readCall<SeenMark, keyof SeenMark>(observer, 'flows.markSeen', mark, markReads, { required });
     const request = create(MarkFindingSeenRequestSchema, read);
     const call = readCall(observer, 'flows.markSeen', options, callReads);
-    await this.#call(Admin.method.markFindingSeen, request, call);
+    await callAny(
+      this.#cluster,
+      Admin.method.markFindingSeen,
+      () => request,
+      ({ error }) => error,
+      call,
+    );
   }
 
   async #describe(name: string, findingsOnly: boolean, options: unknown): Promise<Flows> {
     const request = create(DescribeFlowsRequestSchema, { findingsOnly });
     const call = readCall(this.#cluster.observer, name, options, callReads);
-    const { components, topics, unknown, advice } = await this.#call(Admin.method.describeFlows, request, call);
+    const { components, topics, unknown, advice } = await callAny(
+      this.#cluster,
+      Admin.method.describeFlows,
+      () => request,
+      ({ error }) => error,
+      call,
+    );
     return {
       components: components.map(componentOf),
       topics: topics.map(({ $typeName, $unknown, ...topic }) => topic),
       unknown: unknown.flatMap(itemOf),
       advice: advice.flatMap(itemOf),
     };
-  }
-
-  /**
-   * Calls any broker that supports the method. During a rolling upgrade, it skips brokers that are too old. It fails once it reaches the
-   * same old broker a second time.
-   */
-  #call<M extends DescMethod>(method: M, request: MessageShape<M['input']>, call: CallOptions): Promise<MessageShape<M['output']>> {
-    const older = new Set<string>();
-    return withRetries(this.#cluster, call, async (address, timeoutMs, signal) => {
-      try {
-        const response = await this.#cluster.channels.get(address).unary(method, request, { timeoutMs, signal });
-        const { error } = response as { readonly error?: WireError };
-        if (error !== undefined) throw fromWire(error);
-        return response;
-      } catch (error) {
-        if (!(error instanceof FlotillaError && error.code === 'UNSUPPORTED_VERSION')) throw error;
-        const code = older.has(address) ? 'UNSUPPORTED_VERSION' : 'BROKER_NOT_AVAILABLE';
-        older.add(address);
-        throw new FlotillaError(code, "The brokers' release has no list of findings. Upgrade them.", { cause: error });
-      }
-    });
   }
 }
 

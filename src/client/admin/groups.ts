@@ -1,5 +1,4 @@
 import { create } from '@bufbuild/protobuf';
-import { hex } from '../../base/bytes.ts';
 import { compareGroupNames } from '../../base/group-name.ts';
 import { type TopicId, topicIdToBytes } from '../../base/ids.ts';
 import {
@@ -198,7 +197,7 @@ export class GroupAdmin {
     });
     const call = this.#read('groups.stableOffsets', options, callReads);
     const { offsets } = await this.#coordinator(group).call(Groups.method.fetchOffsets, request, ({ error }) => error, call);
-    const found = new Map(offsets.map(({ topicId, partition, offset }) => [`${hex(topicId)}-${partition}`, Number(offset)]));
+    const found = new Map(offsets.map(({ topicId, partition, offset }) => [`${topicId.toHex()}-${partition}`, Number(offset)]));
     return chosen.map(({ topicId, partition }) => found.get(`${topicId}-${partition}`));
   }
 
@@ -272,7 +271,7 @@ function offsetOf({ topic, topicId, partition, offset, metadata, acknowledged, c
     topic,
     partition,
     metadata,
-    topicId: hex(topicId),
+    topicId: topicId.toHex(),
     offset: Number(offset),
     acknowledged: acknowledged.map(({ first, last }) => ({ first: Number(first), last: Number(last) })),
     committedAt: Number(committedAtMs),

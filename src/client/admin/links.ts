@@ -83,9 +83,9 @@ const promoteReads: OptionReaders<PromoteOptions> = {
 };
 
 /**
- * Manages links, which copy another cluster's topics. Every call needs the right to alter the cluster, and feature level 16. A call that
- * names a link throws RESOURCE_NOT_FOUND if there is none. A call that reads the source has five minutes by default, and throws
- * LINK_SOURCE_FAILED if the source cannot be reached or refuses.
+ * Manages links, which copy another cluster's topics. Every call needs the right to alter the cluster. A call that names a link throws
+ * RESOURCE_NOT_FOUND if there is none. A call that reads the source has five minutes by default, and throws LINK_SOURCE_FAILED if the
+ * source cannot be reached or refuses.
  */
 export class LinkAdmin {
   readonly #cluster: Cluster;
@@ -167,7 +167,7 @@ export class LinkAdmin {
   /**
    * Compares the link's topics with their source: the records, the settings, the groups' offsets, the ACLs and the schemas. It resolves
    * also if they differ, so check the report's `outcome`.
-   * @throws INVALID_REQUEST (a wrong cursor), REQUEST_TIMED_OUT, UNSUPPORTED_VERSION (the cluster runs an earlier release)
+   * @throws INVALID_REQUEST (a wrong cursor), REQUEST_TIMED_OUT
    */
   async verify(name: string, options?: VerifyOptions): Promise<VerifyReport> {
     const given = readCall(this.#cluster.observer, 'links.verify', options, verifyReads);

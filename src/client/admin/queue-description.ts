@@ -41,10 +41,7 @@ export interface QueuePartition extends QueueCounts {
   readonly problem: string | undefined;
   /** Set if the partition's leader did not answer. The counts are 0 then. */
   readonly error: FlotillaError | undefined;
-  /**
-   * Milliseconds since the leader last delivered a record or ended a lock. Brokers of earlier releases report neither this field nor the
-   * ones below it.
-   */
+  /** Milliseconds since the leader last delivered a record or ended a lock. */
   readonly idleMs?: number | undefined;
   /**
    * Counts the deliveries that have ended, so that a caller can compute rates. A new leader counts from 0. `failed` counts the records that
@@ -83,8 +80,8 @@ export interface QueuePartition extends QueueCounts {
  */
 export interface QueueLosses {
   /**
-   * When the counting began, in milliseconds since the epoch. Below feature level 13, the counts are derived from the queue's current
-   * `dead` and `lost`.
+   * When the counting began, in milliseconds since the epoch. Until it has begun, the counts are derived from the queue's current `dead`
+   * and `lost`.
    */
   readonly since: number | undefined;
   /** The records that became dead letters, except those that expired. */

@@ -1,7 +1,6 @@
 /** Administers queues. */
 
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
-import { groupBy } from '../../base/lists.ts';
 import { ConfigSource } from '../../gen/flotilla/v1/admin_pb.ts';
 import {
   ConfigureQueueRequestSchema,
@@ -61,13 +60,13 @@ export type ChosenDeadLetters = 'all' | readonly RecordPlace[] | { readonly died
 export interface DeadLetter extends RecordPlace {
   readonly cause: DeadLetterCause;
   /**
-   * The last error of its handler, or the last reason that a worker gave. Undefined if there was none, if it died below feature level 14,
-   * or if the response had no room for it.
+   * The last error of its handler, or the last reason that a worker gave. Undefined if there was none, or if the response had no room for
+   * it.
    */
   readonly reason?: string | undefined;
   /**
-   * The stack of that error with its causes, up to 4,000 characters. Undefined if there was none, if it died below feature level 17, or if
-   * the partition or the response had no room for it.
+   * The stack of that error with its causes, up to 4,000 characters. Undefined if there was none, or if the partition or the response had
+   * no room for it.
    */
   readonly stack?: string | undefined;
   readonly deliveries: number;
@@ -110,8 +109,8 @@ const deadReads: OptionReaders<DeadLettersOptions> = {
 };
 
 /**
- * Manages queues, their jobs and their dead letters. Every call on one queue can throw FlotillaError GROUP_ID_NOT_FOUND,
- * UNKNOWN_TOPIC_OR_PARTITION or UNSUPPORTED_VERSION.
+ * Manages queues, their jobs and their dead letters. Every call on one queue can throw FlotillaError GROUP_ID_NOT_FOUND
+ * or UNKNOWN_TOPIC_OR_PARTITION.
  */
 export class QueueAdmin {
   readonly #cluster: Cluster;
@@ -181,7 +180,6 @@ export class QueueAdmin {
 
   /**
    * Lists the jobs that are due and that no worker holds, by partition and offset. It looks at up to 20,000 unread records of each.
-   * @throws FlotillaError UNSUPPORTED_VERSION from a broker of an earlier release
    */
   async waiting(queue: QueueName, options?: JobListOptions): Promise<ListedJob[]> {
     const { topic, group } = readQueueName(queue);
@@ -190,7 +188,6 @@ export class QueueAdmin {
 
   /**
    * Lists the jobs that workers hold, by partition and offset.
-   * @throws FlotillaError UNSUPPORTED_VERSION from a broker of an earlier release
    */
   async running(queue: QueueName, options?: JobListOptions): Promise<ListedJob[]> {
     const { topic, group } = readQueueName(queue);
@@ -314,8 +311,7 @@ export class QueueAdmin {
    * Pauses the group on all its topics. Once this has resolved, no further record is locked for a worker, also after a failover. Records
    * that were locked before may still be on their way, and workers finish them. Producers can keep sending. The group need not exist,
    * but then it logs the warning `queue.group-unknown`.
-   * @throws FlotillaError UNSUPPORTED_VERSION below feature level 14, INVALID_CONFIG from a broker of an earlier release, or
-   *   REQUEST_TIMED_OUT if a partition does not answer. The pause is stored then, and holds on the others.
+   * @throws FlotillaError REQUEST_TIMED_OUT if a partition does not answer. The pause is stored then, and holds on the others.
    */
   async pause(group: string, options?: CallOptions): Promise<void> {
     await this.configure(group, { set: { [PAUSED]: 'true' } }, readCall(this.#cluster.observer, 'queues.pause', options, callReads));
@@ -334,7 +330,7 @@ export class QueueAdmin {
     const places =
       which === 'all' || isTimed ? undefined : readEach(`queues.${method}`, which, 'which', placeReads, ['partition', 'offset']);
     if (places?.length === 0) return 0;
-    const byPartition = groupBy(places ?? [], ({ partition }) => partition);
+    const byPartition = Map.groupBy(places ?? [], ({ partition }) => partition);
     const partitions = Array.from(byPartition, ([partition, own]) => ({ partition, offsets: own.map((each) => each.offset) }));
     const response = await this.#run(Queues.method[method], name, { partitions, diedUntilMs }, call);
     return response.partitions.reduce((sum, { count }) => sum + count, 0);

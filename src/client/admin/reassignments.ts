@@ -1,7 +1,6 @@
 /** Starts, cancels and lists moves of replicas to other brokers. */
 
 import { create } from '@bufbuild/protobuf';
-import { hex } from '../../base/bytes.ts';
 import type { MoveReason } from '../../base/move-reasons.ts';
 import { Admin, ListReassignmentsRequestSchema, ReassignPartitionsRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type CallOptions, callAny } from '../cluster/calls.ts';
@@ -79,7 +78,7 @@ export async function listReassignments(cluster: Cluster, topics: readonly strin
   );
   return response.partitions.map(({ topic, topicId, partition, replicas, target, reason }) => ({
     topic,
-    topicId: hex(topicId),
+    topicId: topicId.toHex(),
     partition,
     replicas,
     target,

@@ -18,13 +18,10 @@ import { type CallOptions, callAny, callReads, fromWire, shareDeadline } from '.
 import type { Cluster } from '../cluster/cluster.ts';
 import { callBroker, fetchMetadata, withCancellation } from '../cluster/each-broker.ts';
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
-import { fetchClusterReport } from '../health/fetch-reports.ts';
-import { FIRST_BALANCER_LEVEL } from '../health/view.ts';
 import { readTime } from '../options/place.ts';
 import { callback, flag, nonEmptyText, type OptionReaders, topicName } from '../options/values.ts';
 import { sleep } from '../wait.ts';
 import { lostRecordsFromWire } from './backups.ts';
-import { featuresOf } from './features.ts';
 import { FinalError, throwIfFinal } from './final-error.ts';
 import { readCall, recoveryPlan, recoveryReads } from './input.ts';
 
@@ -127,7 +124,6 @@ export async function restoreCluster(cluster: Cluster, source: unknown, given: u
   const wanted = readCall(cluster.observer, 'restoreCluster', source, sourceReads, { required: ['from'] });
   const options = readCall(cluster.observer, 'restoreCluster', given, optionReads);
   const { from: url, cluster: clusterId = '', backup: backupId = '', at, inPlace = false } = wanted;
-  if (at !== undefined) await checkTimesAreKnown(cluster, options);
   const request = create(RestoreClusterRequestSchema, { url, clusterId, backupId, inPlace, ...timeField(at), ...flagsOf(options) });
   return restore(cluster, {}, options, (call, check) => callAny(cluster, Restores.method.restoreCluster, () => request, check, call));
 }
@@ -142,7 +138,6 @@ export async function restoreTopic(cluster: Cluster, topic: unknown, given: unkn
     groups,
     ...options
   } = readCall(cluster.observer, 'restoreTopic', given, topicReads);
-  if (at !== undefined || backupId !== '') await checkTimesAreKnown(cluster, options);
   const request = create(RestoreTopicRequestSchema, {
     name,
     newName,
@@ -168,15 +163,6 @@ export async function restorePartition(cluster: Cluster, plan: unknown, given: u
     return callAny(cluster, Restores.method.restorePartition, () => request, checkAndStopIfFinal, call);
   };
   return restore(cluster, { topic, partition }, options, begin);
-}
-
-/** Refuses a cluster whose controller may be of an earlier release, which would ignore the time and restore the newest backup. */
-async function checkTimesAreKnown(cluster: Cluster, { signal }: CallOptions): Promise<void> {
-  const { brokers } = await fetchClusterReport(cluster, { replicas: false }, { signal });
-  const { finalized = 0 } = featuresOf(brokers.map((broker) => ({ ...broker, report: broker.told })));
-  if (finalized >= FIRST_BALANCER_LEVEL) return;
-  const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
-  throw new FlotillaError('UNSUPPORTED_VERSION', `Restoring to an earlier time needs feature level ${FIRST_BALANCER_LEVEL}. ${advice}`);
 }
 
 function timeField(at: Date | number | undefined) {
@@ -242,9 +228,7 @@ async function restore(cluster: Cluster, scope: RestoreScope, options: RestoreTo
 export async function describeRestore(cluster: Cluster, name: unknown, options: CallOptions): Promise<RestoreProgress> {
   const topic = topicName(name, 'name');
   const { partitions, waiting, problems } = await fetchProgress(cluster, create(DescribeRestoreRequestSchema, { topic }), options);
-  if (partitions === undefined)
-    throw new FlotillaError('UNSUPPORTED_VERSION', 'A broker of an earlier release cannot describe a restore. Upgrade all brokers.');
-  if (partitions === 0)
+  if (!partitions)
     throw new FlotillaError('RESOURCE_NOT_FOUND', `There is no restored topic ${topic}. Its restore has not begun, or it was deleted.`);
   return { partitions, waiting, problems };
 }

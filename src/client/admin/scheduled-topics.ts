@@ -39,8 +39,6 @@ export async function findScheduledTopics(cluster: Cluster, call: CallOptions): 
       ),
     ),
   );
-  // A broker whose release has no schedules does not count as silent, because its cluster cannot have any.
-  const isSilent = (answer: unknown) => answer instanceof FlotillaError && answer.code !== 'UNSUPPORTED_VERSION';
   const reports = answers.flatMap((answer) => (answer instanceof FlotillaError ? [] : answer));
   reports.sort((a, b) => Number(a.isLeader) - Number(b.isLeader) || a.leaderEpoch - b.leaderEpoch);
   const topics = Array.from(new Map(reports.map((each) => [each.topic, each])).values(), (each) => ({
@@ -54,7 +52,7 @@ export async function findScheduledTopics(cluster: Cluster, call: CallOptions): 
   }));
   return {
     topics: topics.filter(({ schedules }) => schedules > 0).sort((a, b) => (a.topic < b.topic ? -1 : 1)),
-    silent: brokers.filter((_, at) => isSilent(answers[at])).map(({ brokerId }) => brokerId),
+    silent: brokers.filter((_, at) => answers[at] instanceof FlotillaError).map(({ brokerId }) => brokerId),
   };
 }
 

@@ -90,7 +90,7 @@ export interface SurveyedGroup extends GroupSummary {
   readonly positions: readonly SurveyedPosition[] | undefined;
   /** True if the group also has offsets in topics that the caller may not see. */
   readonly hasHiddenOffsets?: boolean | undefined;
-  /** Undefined without `positions`, or if the coordinator runs an older release. */
+  /** Undefined without `positions`. */
   readonly activity?: GroupActivity | undefined;
 }
 

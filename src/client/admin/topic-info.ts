@@ -1,4 +1,3 @@
-import { hex } from '../../base/bytes.ts';
 import type { FlotillaError } from '../../base/errors.ts';
 import type { PartitionTiers } from '../../contracts/tiers.ts';
 import type { DescribeTopicResponse, TopicMetadata } from '../../gen/flotilla/v1/admin_pb.ts';
@@ -59,7 +58,7 @@ export interface PartitionInfo extends TopicPartitionInfo {
   readonly isMirror?: true;
   /** The ids of the brokers whose log is in sync with the leader's. */
   readonly inSync: readonly number[];
-  /** Undefined if the leader could not be reached, or runs a release that does not measure load. */
+  /** Undefined if the leader could not be reached. */
   readonly load: PartitionLoad | undefined;
   /** Set if the leader could not be reached. The offsets and sizes are then not known. */
   readonly error: FlotillaError | undefined;
@@ -86,7 +85,7 @@ export function topicInfo(topic: TopicMetadata): TopicInfo {
     recoveries: readRecoveries(recoveries),
     ...(pinned === true && { pinned }),
   }));
-  return { name: topic.name, topicId: hex(topic.topicId), partitions, configs: configsOf(topic.configs), ...mirrorFieldsOf(topic) };
+  return { name: topic.name, topicId: topic.topicId.toHex(), partitions, configs: configsOf(topic.configs), ...mirrorFieldsOf(topic) };
 }
 
 /** Converts a DescribeTopic response. `ids` maps producer ids to transactional ids. */
@@ -117,7 +116,7 @@ export function topicDescription(response: DescribeTopicResponse, ids: ReadonlyM
   }));
   return {
     name,
-    topicId: hex(topicId),
+    topicId: topicId.toHex(),
     partitions: described,
     configs: configsOf(configs),
     ...mirrorFieldsOf(response),

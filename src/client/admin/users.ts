@@ -73,7 +73,7 @@ export interface OwnLogin {
   readonly groups?: readonly string[];
   /**
    * An opaque value that identifies this login. A service that acts on the user's behalf can pass it to `acls.check` later. It is not a
-   * credential. Absent without an authorizer, and below feature level 13.
+   * credential. Absent without an authorizer.
    */
   readonly stamp?: string;
 }
@@ -215,7 +215,7 @@ export class UserAdmin {
   /**
    * Adds users to a group and removes users from it, atomically. A group exists while it has members. Adding a user who is already a
    * member, or removing one who is not, is not an error.
-   * @throws INVALID_REQUEST, also if the last administrator would lose its rights; UNSUPPORTED_VERSION below feature level 13
+   * @throws INVALID_REQUEST, also if the last administrator would lose its rights
    */
   async alterGroup(group: string, change: MemberChange, options?: CallOptions): Promise<void> {
     const name = nonEmptyText(group, 'group').replace(/^Group:/, '');
@@ -229,7 +229,6 @@ export class UserAdmin {
   /**
    * Revokes what a user has set up so far: connectors, queries, copies of dead letters and delegation tokens. Use it for users who have no
    * password in the cluster. It does not prevent the user from logging in.
-   * @throws UNSUPPORTED_VERSION below feature level 13
    */
   async revoke(user: string, options?: CallOptions): Promise<void> {
     const name = bareName(user, 'user');

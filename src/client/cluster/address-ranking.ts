@@ -60,7 +60,7 @@ export class AddressRanking {
   }
 
   markUnresponsive(address: string): void {
-    if (!this.#unresponsive.has(address)) this.#unresponsive.set(address, false);
+    this.#unresponsive.getOrInsert(address, false);
   }
 
   isForeign(address: string): boolean {

@@ -5,7 +5,6 @@
  */
 
 import { create } from '@bufbuild/protobuf';
-import { hex } from '../../base/bytes.ts';
 import { forgetOldest } from '../../base/cache.ts';
 import { commandLine } from '../../base/command-line.ts';
 import type { Environment } from '../../base/environment.ts';
@@ -89,8 +88,6 @@ export interface TopicState {
 }
 
 export class MetadataCache {
-  /** Whether a broker has reported that the cluster's feature level supports job ids. */
-  hasJobIds = false;
   readonly #environment: Environment;
   readonly #channels: Channels;
   readonly #bootstrap: readonly string[];
@@ -438,7 +435,6 @@ export class MetadataCache {
       if (address === '') this.#brokers.delete(brokerId);
       else this.#brokers.set(brokerId, address);
     }
-    this.hasJobIds ||= response.hasJobIds;
     const { metadataIndex } = response;
     const answered = new Set<string>();
     for (const topic of response.topics) {
@@ -462,7 +458,7 @@ export class MetadataCache {
    */
   #cacheTopic(topic: TopicMetadata, index: bigint): boolean {
     const { name } = topic;
-    const id = hex(topic.topicId);
+    const id = topic.topicId.toHex();
     const nowMs = this.#environment.monotonicMs();
     const known = this.#topics.get(name);
     const seen = this.#seen.get(name);
@@ -503,7 +499,7 @@ export { NO_TOPIC };
  * remove partitions.
  */
 function merge(known: TopicState | undefined, response: TopicMetadata, nowMs: number): TopicState {
-  const id = hex(response.topicId);
+  const id = response.topicId.toHex();
   const partitions: PartitionState[] = known?.id === id ? [...known.partitions] : [];
   for (const { partition, leader, leaderEpoch, replicas } of response.partitions) {
     const before = partitions[partition];

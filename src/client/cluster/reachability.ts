@@ -59,8 +59,6 @@ export class UnreachableBrokerError extends FlotillaError {
   readonly what: string;
   /** Explains how to fix the problem. */
   readonly remedy: string = REMEDY;
-  /** @deprecated Use `remedy`. */
-  readonly mend: string = REMEDY;
 
   /** @internal `before` is a prefix for the message. */
   constructor(what: string, before = '') {

@@ -59,11 +59,7 @@ export function callRegistry<Answer>(cluster: Cluster, call: RegistryCall<Answer
   return withRetries(cluster, options, async (address, timeoutMs, signal, maybeApplied) => {
     const response = await cluster.channels
       .get(address)
-      .unary(Schemas.method.callRegistry, create(CallRegistryRequestSchema, { ...request, timeoutMs }), { timeoutMs, signal })
-      .catch((error: unknown) => {
-        if (!(error instanceof FlotillaError) || error.code !== 'UNSUPPORTED_VERSION') throw error;
-        throw new FlotillaError(error.code, `${address} runs a release without a schema registry. Upgrade the brokers.`, { cause: error });
-      });
+      .unary(Schemas.method.callRegistry, create(CallRegistryRequestSchema, { ...request, timeoutMs }), { timeoutMs, signal });
     if (response.error) throw fromWire(response.error);
     if (response.status < 300) return JSON.parse(response.body || 'null') as Answer;
     if (response.status === 404 && maybeApplied && call.ifDeleted !== undefined) return call.ifDeleted;

@@ -32,7 +32,7 @@ export class AssignedPartition extends FetchedPartition {
    * Set while a transaction is committing the partition's offsets, so that nothing else commits them. Resolves when the transaction ends.
    */
   inTransaction: Promise<void> | undefined;
-  /** An AbortController for each running handler. Sharing one signal would make Node 20 warn about more than ten listeners. */
+  /** An AbortController for each running handler. On one shared signal, adding a listener would take linear time. */
   readonly workers = new Set<AbortController>();
   readonly #onAcknowledged: () => void;
   #idle: Deferred<void> | undefined;

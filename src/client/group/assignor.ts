@@ -36,7 +36,7 @@ export interface AssignableMember {
 export interface MemberAssignment {
   readonly partitions: readonly GroupedPartition[];
   /**
-   * Any bytes. The coordinator stores them and passes them to the member. At most 16 MiB for all members together. Needs feature level 10.
+   * Any bytes. The coordinator stores them and passes them to the member. At most 16 MiB for all members together.
    * Default: none, which also removes the member's previous data.
    */
   readonly data?: Uint8Array | undefined;

@@ -69,7 +69,6 @@ const FIRST_SESSION_MS = 45_000;
  * tasks if its session ends meanwhile.
  */
 const TASKS_HEARTBEATS = 6;
-const UPGRADE = 'Upgrade all brokers, and then run flotilla feature upgrade.';
 
 /**
  * This process's membership in a group. A dedicated stream to the coordinator carries only heartbeats and assignments, so fetches and
@@ -298,9 +297,7 @@ export class Membership {
     try {
       const computed = await computeAssignment(assignor, task);
       // Drop the result if the stream has changed. A new coordinator may use the same epoch for another state of the group, and asks again.
-      if (this.#stream !== stream) return;
-      if (task.knowsData || computed.members.every(({ data }) => data.length === 0)) this.#send({ computed });
-      else this.#fail(new FlotillaError('UNSUPPORTED_VERSION', `An assignor that returns data needs feature level 10. ${UPGRADE}`));
+      if (this.#stream === stream) this.#send({ computed });
     } catch (error) {
       // Only log a failed assignor. The coordinator falls back to its own assignor, or asks another member.
       this.#cluster.observer.log.error('assignor.failed', { group: this.#coordinator.group, error });
@@ -324,10 +321,7 @@ export class Membership {
     if (isRetriable(error)) this.#waits.failed(this.#coordinator.group, refusal);
     if (code === 'UNKNOWN_MEMBER_ID' || code === 'FENCED_MEMBER_EPOCH') this.#removed();
     else if (!isRetriable(error)) {
-      const isTooOld = code === 'UNSUPPORTED_ASSIGNOR' && this.#options.sharesTasks;
-      this.#fail(
-        isTooOld ? new FlotillaError('UNSUPPORTED_VERSION', `A group that shares tasks needs feature level 10. ${UPGRADE}`) : refusal,
-      );
+      this.#fail(refusal);
       return;
     } else if (code !== 'COORDINATOR_LOAD_IN_PROGRESS') this.#coordinator.moved(error);
     void this.#connect();

@@ -1,6 +1,5 @@
 import { create } from '@bufbuild/protobuf';
 import { must } from '../../base/assert.ts';
-import { hex } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { withTimeout } from '../../base/timeout.ts';
 import {
@@ -90,7 +89,7 @@ export class Ownership {
     this.#answered = 0;
     this.#wanted = new Map(
       partitions.flatMap(({ topicId, topic, partitions: numbers }) => {
-        const id = hex(topicId);
+        const id = topicId.toHex();
         return numbers.map((partition) => [`${id}-${partition}`, { name: topic, topicId, id, partition }] as const);
       }),
     );
@@ -104,7 +103,7 @@ export class Ownership {
       const id = key.slice(0, key.lastIndexOf('-'));
       let held = topics.get(id);
       if (held === undefined) {
-        const topicId = Uint8Array.from(id.match(/../g) ?? [], (digits) => Number.parseInt(digits, 16));
+        const topicId = Uint8Array.fromHex(id);
         held = create(TopicPartitionsSchema, { topicId, topic });
         topics.set(id, held);
       }
@@ -181,7 +180,7 @@ export class Ownership {
     const requested = partitions.map(({ topicId, partition }) => create(TopicPartitionsSchema, { topicId, partitions: [partition] }));
     const request = create(FetchOffsetsRequestSchema, { groupId: this.#coordinator.group, partitions: requested, requireStable: true });
     const { offsets } = await this.#coordinator.call(Groups.method.fetchOffsets, request, ({ error }) => error, { signal: closing });
-    const committed = new Map(offsets.map((offset) => [`${hex(offset.topicId)}-${offset.partition}`, offset]));
+    const committed = new Map(offsets.map((offset) => [`${offset.topicId.toHex()}-${offset.partition}`, offset]));
     const fresh = partitions.filter(({ id, partition }) => !committed.has(`${id}-${partition}`));
     // The group's first start has stored any other start than the beginning.
     const starts = await this.#fetcher.positions.find(fresh, 'beginning');

@@ -57,8 +57,6 @@ export interface OwnedPartition {
   readonly committed: number | undefined;
   /** The number of records that are delivered but not acknowledged. */
   readonly unacknowledged: number;
-  /** @deprecated Use `unacknowledged`. */
-  readonly inHand: number;
   /** The number of records between the position and the high watermark. */
   readonly lag: number;
 }
@@ -274,7 +272,6 @@ export class Subscription<Received extends ReceivedRecord<unknown, unknown>> imp
       position: each.position < 0 ? undefined : each.position,
       committed: each.committed < 0 ? undefined : each.committed,
       unacknowledged: each.acknowledgements.count,
-      inHand: each.acknowledgements.count,
       lag: each.lag,
     }));
   }

@@ -86,7 +86,5 @@ function countOf({ families }: MemberLoad, family: string): number {
 }
 
 function add(families: Map<string, string[]>, family: string, task: string): void {
-  const own = families.get(family);
-  if (own === undefined) families.set(family, [task]);
-  else own.push(task);
+  families.getOrInsert(family, []).push(task);
 }

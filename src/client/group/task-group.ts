@@ -164,8 +164,7 @@ export class TaskGroup implements AsyncDisposable {
 
   /**
    * Resolves after {@link close}. Rejects, once the tasks have stopped, if the member cannot join or stay in the group: with
-   * UNSUPPORTED_VERSION (the cluster is below feature level 10), GROUP_AUTHORIZATION_FAILED, INVALID_SESSION_TIMEOUT,
-   * INCONSISTENT_GROUP_PROTOCOL (consumers use the group) or GROUP_MAX_SIZE_REACHED.
+   * GROUP_AUTHORIZATION_FAILED, INVALID_SESSION_TIMEOUT, INCONSISTENT_GROUP_PROTOCOL (consumers use the group) or GROUP_MAX_SIZE_REACHED.
    */
   get ended(): Promise<void> {
     return this.#ended.promise;

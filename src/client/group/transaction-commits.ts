@@ -61,7 +61,7 @@ function offsetsAfter(receipts: readonly Receipt[]): CommittedOffset[] {
         `Cannot commit ${partition.topic}-${partition.partition} at ${first}, because ${reason}.`,
       );
     }
-    done.set(partition, (done.get(partition) ?? new Set<number>()).add(first));
+    done.getOrInsertComputed(partition, () => new Set<number>()).add(first);
   }
   return [...done].map(([partition, firsts]) => {
     const offset = offsetToCommit(partition, partition.acknowledgements.after(firsts));

@@ -1,7 +1,7 @@
-/** Findings from the balancer's report: repairs that are not possible, and the mode of an upgraded cluster. */
-import { BALANCER_MODE, type BlockedMoves } from '../../base/balancer-status.ts';
+/** Findings from the balancer's report: the repairs that are not possible. */
+import type { BlockedMoves } from '../../base/balancer-status.ts';
 import { describeBlockedMoves } from '../../base/blocked-moves.ts';
-import type { Finding, Severity } from './findings.ts';
+import type { HealthFinding, Severity } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 const kindsByReason: Readonly<Partial<Record<BlockedMoves['reason'], string>>> = {
@@ -11,24 +11,11 @@ const kindsByReason: Readonly<Partial<Record<BlockedMoves['reason'], string>>> =
   'full-disk': 'disk-relief-blocked',
 };
 
-export function balancerFindings({ balancer }: HealthView): Finding[] {
-  if (balancer === undefined) return [];
-  const findings = balancer.blocked.flatMap(blockedFindings);
-  if (balancer.mode === 'repair' && balancer.isDefaultMode) {
-    const upgrade = balancer.protects ? '' : '`flotilla feature upgrade` once all brokers are upgraded, and then ';
-    findings.push({
-      kind: 'balancer-repairs-only',
-      severity: 'notice',
-      message: 'This cluster was upgraded, so its balancer only repairs. A broker that joins or returns does not get its share by itself.',
-      remedy: `Run ${upgrade}\`flotilla config set cluster ${BALANCER_MODE}=full\`. To keep the present behaviour without this notice, set it to repair.`,
-      count: 1,
-      named: [],
-    });
-  }
-  return findings;
+export function balancerFindings({ balancer }: HealthView): HealthFinding[] {
+  return balancer?.blocked.flatMap(blockedFindings) ?? [];
 }
 
-function blockedFindings(blocked: BlockedMoves): Finding[] {
+function blockedFindings(blocked: BlockedMoves): HealthFinding[] {
   const { reason, cause, count, partitions, brokers } = blocked;
   // Skip the causes that the findings about offline partitions and about down brokers already explain.
   if (cause === 'no-majority' || (cause === 'broker-unavailable' && reason === 'lost-replica')) return [];

@@ -4,8 +4,7 @@ import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { byMachine, domainsOf, sharedDomainCount } from '../../base/failure-domains.ts';
 import { many } from '../../base/format-value.ts';
 import { UnreachableBrokerError } from '../cluster/reachability.ts';
-import { type Finding, finding, isOrAre, Tally } from './findings.ts';
-import type { BrokerReport } from './reports.ts';
+import { finding, type HealthFinding, isOrAre, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 /** A disk counts as filling up when its free space is less than this multiple of the watermark, below which the broker rejects records. */
@@ -21,7 +20,7 @@ const CLOCKS_AGREE_MS = 60_000;
  */
 const WORTH_THREE_CONTROLLERS = 3;
 
-export function brokerFindings(view: HealthView): Finding[] {
+export function brokerFindings(view: HealthView): HealthFinding[] {
   return [
     ...unresponsiveFindings(view),
     ...wrongAddressFindings(view),
@@ -36,8 +35,8 @@ export function brokerFindings(view: HealthView): Finding[] {
   ];
 }
 
-function controllerFindings({ reports, report }: HealthView): Finding[] {
-  const findings: Finding[] = [];
+function controllerFindings({ reports, report }: HealthView): HealthFinding[] {
+  const findings: HealthFinding[] = [];
   const reported = [...reports.values()];
   const controllers = reported.find((report) => report.controllers.length > 0)?.controllers ?? [];
   const { length: count } = controllers;
@@ -69,11 +68,11 @@ function subject({ count, named }: Tally, singular: string, plural: string): str
   return count === 1 ? `Broker ${named[0]} ${singular}` : `Brokers ${named.join(', ')}${count > named.length ? ', …' : ''} ${plural}`;
 }
 
-function unresponsiveFindings(view: HealthView): Finding[] {
+function unresponsiveFindings(view: HealthView): HealthFinding[] {
   const down = new Tally();
   const unreachable = new Tally();
   const reasons: string[] = [];
-  for (const { brokerId, alive, told: reported } of view.report.brokers) {
+  for (const { brokerId, alive, report: reported } of view.report.brokers) {
     if (!(reported instanceof FlotillaError) || (alive && reported instanceof UnreachableBrokerError)) continue;
     (alive ? unreachable : down).add(() => String(brokerId));
     if (alive) reasons.push(sentenceOf(reported));
@@ -96,10 +95,10 @@ function unresponsiveFindings(view: HealthView): Finding[] {
 }
 
 /** Reports live brokers whose advertised address cannot be reached. The kind is `broker-unreachable` too, but the advice differs. */
-function wrongAddressFindings({ report }: HealthView): Finding[] {
+function wrongAddressFindings({ report }: HealthView): HealthFinding[] {
   const tally = new Tally();
   const errors: UnreachableBrokerError[] = [];
-  for (const { brokerId, alive, told: reported } of report.brokers) {
+  for (const { brokerId, alive, report: reported } of report.brokers) {
     if (!alive || !(reported instanceof UnreachableBrokerError)) continue;
     tally.add(() => String(brokerId));
     errors.push(reported);
@@ -114,7 +113,7 @@ function wrongAddressFindings({ report }: HealthView): Finding[] {
 /** Returns a sentence on whether other brokers can take over the replicas of those that are down, or '' if there are no such replicas. */
 function rebuildAdvice({ report, reports, dataBrokers, mostReplicas, replicas, balancer }: HealthView, down: number): string {
   const affected = report.brokers.some(
-    ({ brokerId, told: reported }) => reported instanceof FlotillaError && (replicas.get(brokerId) ?? 0) > 0,
+    ({ brokerId, report: reported }) => reported instanceof FlotillaError && (replicas.get(brokerId) ?? 0) > 0,
   );
   if (!affected) return '';
   const lacking = mostReplicas - byMachine(dataBrokers.filter(({ brokerId }) => reports.has(brokerId))).length;
@@ -129,10 +128,10 @@ function rebuildAdvice({ report, reports, dataBrokers, mostReplicas, replicas, b
 }
 
 /** Findings about brokers that respond but are not ready, draining or decommissioning. */
-function brokerStateFindings(view: HealthView): Finding[] {
+function brokerStateFindings(view: HealthView): HealthFinding[] {
   const notReady = new Tally();
   const reasons: string[] = [];
-  const leaving: Finding[] = [];
+  const leaving: HealthFinding[] = [];
   for (const [brokerId, { notReady: reason }] of view.reports) {
     const state = view.stateOf(brokerId);
     if (state !== 'active') {
@@ -155,7 +154,7 @@ function brokerStateFindings(view: HealthView): Finding[] {
   return [...finding('broker-not-ready', 'degraded', notReady, message, remedy), ...leaving];
 }
 
-function diskFindings({ reports }: HealthView): Finding[] {
+function diskFindings({ reports }: HealthView): HealthFinding[] {
   const full = new Tally();
   const filling = new Tally();
   for (const [brokerId, { disk }] of reports) {
@@ -198,13 +197,11 @@ const limitTexts: Readonly<Record<string, { readonly cause: string; readonly rem
 };
 
 /** Reports brokers that apply backpressure to clients. It is a notice, because such a broker loses nothing and serves all that it can. */
-function overloadFindings({ reports }: HealthView): Finding[] {
+function overloadFindings({ reports }: HealthView): HealthFinding[] {
   const tallies = new Map<string, Tally>();
   for (const [brokerId, { limitedBy }] of reports) {
     if (limitedBy === undefined) continue;
-    const tally = tallies.get(limitedBy) ?? new Tally();
-    tallies.set(limitedBy, tally);
-    tally.add(() => String(brokerId));
+    tallies.getOrInsertComputed(limitedBy, () => new Tally()).add(() => String(brokerId));
   }
   return [...tallies].flatMap(([limit, tally]) => {
     const { cause, remedy } = limitTexts[limit] ?? { cause: `of the limit "${limit}"`, remedy: 'Reduce the load, or add brokers.' };
@@ -219,9 +216,9 @@ function overloadFindings({ reports }: HealthView): Finding[] {
 }
 
 /** Reports brokers with a wrong clock, which is one that most of the other clocks, including this client's, disagree with. */
-function clockFindings({ reports }: HealthView): Finding[] {
+function clockFindings({ reports }: HealthView): HealthFinding[] {
   const wrong = new Tally();
-  const reported = [...reports].flatMap(([brokerId, { clockAheadMs }]) => (clockAheadMs === undefined ? [] : [{ brokerId, clockAheadMs }]));
+  const reported = Array.from(reports, ([brokerId, { clockAheadMs }]) => ({ brokerId, clockAheadMs }));
   const clocks = [0, ...reported.map(({ clockAheadMs }) => clockAheadMs)];
   for (const { brokerId, clockAheadMs } of reported) {
     const agree = clocks.filter((other) => Math.abs(other - clockAheadMs) <= CLOCKS_AGREE_MS).length - 1;
@@ -235,7 +232,7 @@ function clockFindings({ reports }: HealthView): Finding[] {
  * Reports brokers with uneven numbers of replicas. Only brokers on equally sized machines in equally sized racks are compared, because a
  * machine holds one replica of a partition however many brokers it runs, and a small rack holds as many as a large one.
  */
-function balanceFindings(view: HealthView): Finding[] {
+function balanceFindings(view: HealthView): HealthFinding[] {
   // Report nothing if the balancer may move every partition. It evens out the counts itself, as far as racks and disks allow.
   const { balancer } = view;
   if (balancer?.protects && balancer.mode === 'full' && balancer.pinnedPartitions === 0) return [];
@@ -245,12 +242,12 @@ function balanceFindings(view: HealthView): Finding[] {
   for (const broker of active) {
     const domains = domainsOf(broker);
     const sizes = `${sharedDomainCount('rack', domains, all)} ${sharedDomainCount('machine', domains, all)}`;
-    idsBySizes.set(sizes, [...(idsBySizes.get(sizes) ?? []), broker.brokerId]);
+    idsBySizes.getOrInsert(sizes, []).push(broker.brokerId);
   }
   return [...idsBySizes.values()].flatMap((ids) => unevenFindings(view, ids));
 }
 
-function unevenFindings(view: HealthView, ids: readonly number[]): Finding[] {
+function unevenFindings(view: HealthView, ids: readonly number[]): HealthFinding[] {
   const counts = ids.map((brokerId) => view.replicas.get(brokerId) ?? 0);
   const mean = counts.reduce((sum, count) => sum + count, 0) / Math.max(1, counts.length);
   const uneven = new Tally();
@@ -268,12 +265,12 @@ function unevenFindings(view: HealthView, ids: readonly number[]): Finding[] {
   );
 }
 
-function versionFindings(view: HealthView): Finding[] {
+function versionFindings(view: HealthView): HealthFinding[] {
   const reports = [...view.reports];
-  const findings: Finding[] = [];
+  const findings: HealthFinding[] = [];
   const releases = new Set(reports.map(([, { release }]) => release));
   if (releases.size > 1) {
-    const named = reports.map(([brokerId, { release = 'an older release' }]) => `broker ${brokerId}: ${release}`);
+    const named = reports.map(([brokerId, { release }]) => `broker ${brokerId}: ${release}`);
     const message = `The brokers run ${releases.size} different releases.`;
     findings.push({
       kind: 'releases-differ',
@@ -285,8 +282,8 @@ function versionFindings(view: HealthView): Finding[] {
     });
   }
   const { featureLevel } = view;
-  const least = leastMaximum(reports.map(([, report]) => report));
-  if (featureLevel !== undefined && least !== undefined && least > featureLevel && reports.length === view.report.brokers.length) {
+  const least = Math.min(...reports.map(([, { features }]) => features.max));
+  if (featureLevel !== undefined && least > featureLevel && reports.length === view.report.brokers.length) {
     const message = `The cluster is at feature level ${featureLevel}, but all brokers support level ${least}.`;
     const remedy = 'Run `flotilla feature upgrade` to finalize it. After that you cannot go back to the older release.';
     findings.push({ kind: 'feature-level', severity: 'notice', message, remedy, count: 1, named: [] });
@@ -294,13 +291,7 @@ function versionFindings(view: HealthView): Finding[] {
   return findings;
 }
 
-/** Returns the highest level that all brokers support, or undefined if any broker does not report its range. */
-function leastMaximum(reports: readonly BrokerReport[]): number | undefined {
-  const reported = reports.map(({ features }) => features?.max);
-  return reported.includes(undefined) ? undefined : Math.min(...reported.flatMap((max) => max ?? []));
-}
-
-function scrubFindings({ reports }: HealthView): Finding[] {
+function scrubFindings({ reports }: HealthView): HealthFinding[] {
   const running = new Tally();
   for (const [brokerId, { scrub }] of reports) {
     if (scrub?.running) running.add(() => `broker ${brokerId}: ${scrub.segmentsDone} of ${scrub.segments} segments`);

@@ -1,7 +1,7 @@
 /** Findings about listeners whose clients have used up a connection limit, or nearly so. */
 import { type ConnectionHolder, type ConnectionUsage, isNearlyFull, OPEN_FILES_LIMIT } from '../../base/connection-usage.ts';
 import { many, quoted } from '../../base/format-value.ts';
-import { type Finding, finding, isOrAre, Tally } from './findings.ts';
+import { finding, type HealthFinding, isOrAre, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 /** How much of one connection limit is in use on one broker's listener. */
@@ -12,9 +12,9 @@ interface BrokerUsage extends ConnectionUsage {
 const PER_ADDRESS_LIMIT = 'max.connections.per.ip';
 const MIN_SUGGESTED_LIMIT = 100;
 
-export function connectionFindings({ reports }: HealthView): Finding[] {
+export function connectionFindings({ reports }: HealthView): HealthFinding[] {
   const crowded = [...reports]
-    .flatMap(([brokerId, { connectionLimits = [] }]) => connectionLimits.map((usage) => ({ ...usage, brokerId })))
+    .flatMap(([brokerId, { connectionLimits }]) => connectionLimits.map((usage) => ({ ...usage, brokerId })))
     .filter(isNearlyFull);
   // A per-address limit does not make the listener full, because all other addresses can still connect.
   const isFull = ({ open, max, limit }: BrokerUsage) => open >= max && limit !== PER_ADDRESS_LIMIT;

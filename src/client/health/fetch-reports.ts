@@ -1,8 +1,7 @@
-/** Collects the health reports of all brokers, with a fallback for releases that lack the Health call. */
+/** Collects the health reports of all brokers. */
 
 import { create } from '@bufbuild/protobuf';
 import type { BalancerMode, BalancerReport, BalancerState, BlockCause } from '../../base/balancer-status.ts';
-import { hex } from '../../base/bytes.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import type { MoveReason } from '../../base/move-reasons.ts';
@@ -23,7 +22,6 @@ import { type BrokerCallOptions, callBroker, fetchMetadata, PAGE_TIMEOUT_MS, wit
 import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { UnreachableBrokerError } from '../cluster/reachability.ts';
 import { throwIfAborted } from '../wait.ts';
-import { fetchLegacyReport } from './older-reports.ts';
 import { loadOf } from './partition-load.ts';
 import type { BrokerReport, ClusterReport, ReplicaReport, ReplicaTroubleKind, TopicLoad } from './reports.ts';
 
@@ -57,14 +55,14 @@ export async function fetchClusterReport(
       machine: machine === '' ? undefined : machine,
       alive: alive.get(brokerId) ?? wasAlive,
       ...(dedicatedController && { dedicatedController }),
-      told: reported[at] as BrokerReport | FlotillaError,
+      report: reported[at] as BrokerReport | FlotillaError,
     }));
     const channels = answered.map(({ address }) => cluster.channels.get(address));
     const known = replicas ? await fetchTopics(channels, noReportsError(reported), signal) : { topics: [], moves: [] };
     // Decide whether to ask the transaction coordinators. Their topic may be hidden from this caller, so also ask them if a partition
     // leader reports an open transaction.
     const hasTransactions =
-      known.topics.some(({ name }) => name === TRANSACTIONS_TOPIC) || answered.some(({ report }) => report.heldPartitions?.length);
+      known.topics.some(({ name }) => name === TRANSACTIONS_TOPIC) || answered.some(({ report }) => report.heldPartitions.length);
     const addresses = answered.map(({ address }) => address);
     const transactions = hasTransactions ? await openTransactionsAt(cluster, addresses, signal) : undefined;
     return { clusterId: found.clusterId, brokers, ...known, transactions };
@@ -98,7 +96,7 @@ async function fetchTopics(
         channel.unary(Admin.method.metadata, create(MetadataRequestSchema), options),
         channel.unary(Admin.method.listReassignments, create(ListReassignmentsRequestSchema), options),
       ]);
-      const topics = metadata.topics.map(({ topicId, name, partitions }) => ({ topicId: hex(topicId), name, partitions }));
+      const topics = metadata.topics.map(({ topicId, name, partitions }) => ({ topicId: topicId.toHex(), name, partitions }));
       return { topics, moves: moves.partitions };
     } catch (error) {
       throwIfAborted(signal);
@@ -117,17 +115,12 @@ async function fetchReport(
   options: BrokerCallOptions,
 ): Promise<BrokerReport> {
   const requestedMs = environment.wallMs();
-  try {
-    const response = await channel.unary(Admin.method.health, create(HealthRequestSchema, { includeReplicas: replicas }), options);
-    if (response.error !== undefined) throw fromWire(response.error);
-    if (response.brokerId !== brokerId) {
-      throw new UnreachableBrokerError(`Broker ${brokerId} advertises ${address}, but broker ${response.brokerId} answers there.`);
-    }
-    return reportFromWire(response, (requestedMs + environment.wallMs()) / 2);
-  } catch (error) {
-    if (!(error instanceof FlotillaError) || error.code !== 'UNSUPPORTED_VERSION') throw error;
-    return fetchLegacyReport(channel, brokerId, replicas, options);
+  const response = await channel.unary(Admin.method.health, create(HealthRequestSchema, { includeReplicas: replicas }), options);
+  if (response.error !== undefined) throw fromWire(response.error);
+  if (response.brokerId !== brokerId) {
+    throw new UnreachableBrokerError(`Broker ${brokerId} advertises ${address}, but broker ${response.brokerId} answers there.`);
   }
+  return reportFromWire(response, (requestedMs + environment.wallMs()) / 2);
 }
 
 /** Converts a Health response to a report. `clockMs` is this client's wall time halfway through the call. */
@@ -149,14 +142,14 @@ function reportFromWire(response: HealthResponse, clockMs: number): BrokerReport
     controllers,
     quorumRecoveredOn: response.quorumRecoveredOn || undefined,
     metadataIndex: Number(response.metadataIndex),
-    clockAheadMs: response.clockMs === 0n ? undefined : Number(response.clockMs) - clockMs,
+    clockAheadMs: Number(response.clockMs) - clockMs,
     brokers: response.brokers,
     notReady: response.notReady,
-    replicas: new Map(response.topics.map((topic) => [hex(topic.topicId), replicasOf(topic)])),
+    replicas: new Map(response.topics.map((topic) => [topic.topicId.toHex(), replicasOf(topic)])),
     minInsyncReplicas: new Map(
-      response.topics.flatMap(({ topicId, minInsyncReplicas: least }) => (least > 0 ? [[hex(topicId), least]] : [])),
+      response.topics.flatMap(({ topicId, minInsyncReplicas: least }) => (least > 0 ? [[topicId.toHex(), least]] : [])),
     ),
-    loads: new Map(response.loads.map((load) => [hex(load.topicId), topicLoadOf(load)])),
+    loads: new Map(response.loads.map((load) => [load.topicId.toHex(), topicLoadOf(load)])),
     troubles: response.troubles.map(({ group, kind, detail }) => ({ group, kind: troubles[kind] ?? 'failed', detail })),
     troubleCount: response.troubleCount,
     unlistedTroubles: response.unlistedTroubles.map(({ kind, count }) => ({ kind: troubles[kind] ?? 'failed', count })),
@@ -176,7 +169,7 @@ function reportFromWire(response: HealthResponse, clockMs: number): BrokerReport
     certificates: response.certificates.map(({ subject, notAfterMs, isAuthority, neededBy, problem }) => ({
       subject,
       isAuthority,
-      neededBy: neededBy || undefined,
+      neededBy,
       problem: problem || undefined,
       leftMs: Number(notAfterMs - response.clockMs),
     })),

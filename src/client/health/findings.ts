@@ -12,16 +12,11 @@ export interface HealthFinding {
   readonly message: string;
   /** Explains how to fix the problem, or that it resolves on its own, in complete sentences. */
   readonly remedy: string;
-  /** @deprecated Use `remedy`. */
-  readonly mend: string;
   /** The number of affected brokers, partitions or replicas. */
   readonly count: number;
   /** The names of the affected items, at most 10. */
   readonly named: readonly string[];
 }
-
-/** A health finding before the deprecated `mend`, a copy of `remedy`, is added. */
-export type Finding = Omit<HealthFinding, 'mend'>;
 
 /** The maximum number of names in a finding. */
 export const MAX_NAMED = 10;
@@ -38,7 +33,7 @@ export class Tally {
 }
 
 /** Returns one finding, or none if the tally is empty. */
-export function finding(kind: string, severity: Severity, tally: Tally, message: string, remedy: string): Finding[] {
+export function finding(kind: string, severity: Severity, tally: Tally, message: string, remedy: string): HealthFinding[] {
   return tally.count === 0 ? [] : [{ kind, severity, message, remedy, count: tally.count, named: tally.named }];
 }
 

@@ -3,7 +3,7 @@
  * each topic and rule needs.
  */
 import { many, printable } from '../../base/format-value.ts';
-import { type Finding, finding, type Severity, Tally } from './findings.ts';
+import { finding, type HealthFinding, type Severity, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 const texts: Readonly<
@@ -50,8 +50,8 @@ const texts: Readonly<
   },
 };
 
-export function flawFindings({ reports }: HealthView): Finding[] {
-  const flaws = [...reports.values()].flatMap((report) => report.flaws ?? []);
+export function flawFindings({ reports }: HealthView): HealthFinding[] {
+  const flaws = [...reports.values()].flatMap((report) => report.flaws);
   return Object.entries(texts).flatMap(([kind, { severity, describe, remedy }]) => {
     const tally = new Tally();
     for (const detail of new Set(flaws.flatMap((flaw) => (flaw.kind === kind ? [flaw.detail] : [])))) tally.add(() => printable(detail));

@@ -9,7 +9,7 @@ import type { StoreHealth } from '../../contracts/tiers.ts';
 import { balancerFindings } from './balancer.ts';
 import { brokerFindings } from './brokers.ts';
 import { connectionFindings } from './connections.ts';
-import { type Finding, type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
+import { type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
 import { flawFindings } from './flaws.ts';
 import { linkFindings } from './links.ts';
 import { loadFindings } from './load.ts';
@@ -31,7 +31,7 @@ export interface ClusterHealth {
   readonly clusterId: string;
   /** Undefined if no leader of the metadata quorum is known. */
   readonly controllerId: number | undefined;
-  /** The finalized feature level. Undefined if no broker reports it. */
+  /** The finalized feature level. Undefined if no broker has responded. */
   readonly featureLevel: number | undefined;
   /** The cluster's problems, the most severe first. */
   readonly findings: readonly HealthFinding[];
@@ -71,19 +71,19 @@ export function assessHealth(report: ClusterReport): ClusterHealth {
     clusterId: report.clusterId,
     controllerId: view.controllerId,
     featureLevel: view.featureLevel,
-    findings: findings.map((each) => ({ ...each, mend: each.remedy })),
+    findings,
     brokers: report.brokers.map((broker) => view.brokerHealth(broker)),
     topics: report.topics.length,
-    partitions: { ...view.partitions, whole: view.partitions.healthy, untold: view.partitions.unknown },
+    partitions: view.partitions,
     ...(store !== undefined && { store }),
   };
 }
 
 const severities: readonly Severity[] = ['unavailable', 'degraded', 'notice'];
 
-function conditionFindings(view: HealthView): Finding[] {
+function conditionFindings(view: HealthView): HealthFinding[] {
   const { conditions: tallies, notPreferred } = view;
-  const findings: Finding[] = [];
+  const findings: HealthFinding[] = [];
   for (const status of conditions) {
     const tally = tallies.get(status);
     if (status === 'healthy' || tally === undefined || tally.count === 0) continue;
@@ -118,9 +118,9 @@ function remedyFor(status: Exclude<PartitionStatus, 'healthy'>, view: HealthView
 
 /**
  * Reports topics that reject records because they have fewer replicas than min.insync.replicas, which no returning broker would fix. This
- * affects recovered partitions, and those that an older release leads.
+ * affects recovered partitions.
  */
-function unwritableFindings({ unwritable, dataBrokers }: HealthView): Finding[] {
+function unwritableFindings({ unwritable, dataBrokers }: HealthView): HealthFinding[] {
   const [first] = unwritable;
   if (first === undefined) return [];
   const [topic, { replicas, minInsync }] = first;
@@ -136,28 +136,21 @@ function unwritableFindings({ unwritable, dataBrokers }: HealthView): Finding[] 
   return [{ kind: 'unwritable', severity: 'unavailable', message, remedy, count, named }];
 }
 
-function troubleFindings({ reports }: HealthView): Finding[] {
+function troubleFindings({ reports }: HealthView): HealthFinding[] {
   const tallies = new Map<ReplicaTroubleKind, Tally>();
-  const tallyOf = (kind: ReplicaTroubleKind) => {
-    const tally = tallies.get(kind) ?? new Tally();
-    tallies.set(kind, tally);
-    return tally;
-  };
-  let unknown = 0;
-  for (const [brokerId, { troubles, troubleCount, unlistedTroubles = [] }] of reports) {
+  const tallyOf = (kind: ReplicaTroubleKind) => tallies.getOrInsertComputed(kind, () => new Tally());
+  for (const [brokerId, { troubles, unlistedTroubles }] of reports) {
     for (const { group, kind, detail } of troubles) tallyOf(kind).add(() => `${group} on broker ${brokerId}: ${detail}`);
     for (const { kind, count } of unlistedTroubles) tallyOf(kind).count += count;
-    if (unlistedTroubles.length === 0) unknown += troubleCount - troubles.length;
   }
-  const others = unknown > 0 ? ` Brokers of an older release count ${many(unknown, 'more problem')}, without saying of which kind.` : '';
   return [...tallies].map(([kind, { count, named }]) => {
     const { describe, remedy } = troubleTexts[kind];
-    const message = `${many(count, 'replica')} ${describe(count)}${others}`;
+    const message = `${many(count, 'replica')} ${describe(count)}`;
     return { kind: `replica-${kind}`, severity: 'degraded', message, remedy, count, named };
   });
 }
 
-function moveFindings({ report: { moves } }: HealthView): Finding[] {
+function moveFindings({ report: { moves } }: HealthView): HealthFinding[] {
   if (moves.length === 0) return [];
   const named = moves
     .slice(0, MAX_NAMED)
@@ -176,7 +169,7 @@ function moveFindings({ report: { moves } }: HealthView): Finding[] {
 }
 
 /** Reports partitions that were recovered with data loss. It does so while the topic exists, so that users can explain missing records. */
-function lossFindings({ report: { topics } }: HealthView): Finding[] {
+function lossFindings({ report: { topics } }: HealthView): HealthFinding[] {
   const tally = new Tally();
   for (const { name, partitions } of topics) {
     for (const { partition, recoveries } of partitions) {

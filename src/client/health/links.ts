@@ -1,11 +1,11 @@
 /** The findings about links and their mirrors. Each broker finds its own problems, and this adds them up. */
 import { many, printable } from '../../base/format-value.ts';
 import { LINK_FINDING_KINDS, type LinkFindingKind, type LinkProblem } from '../../contracts/link-health.ts';
-import { type Finding, isOrAre, MAX_NAMED } from './findings.ts';
+import { type HealthFinding, isOrAre, MAX_NAMED } from './findings.ts';
 import type { HealthView } from './view.ts';
 
-export function linkFindings({ reports }: Pick<HealthView, 'reports'>): Finding[] {
-  const reported = [...reports.values()].flatMap(({ linkProblems = [] }) => linkProblems);
+export function linkFindings({ reports }: Pick<HealthView, 'reports'>): HealthFinding[] {
+  const reported = [...reports.values()].flatMap(({ linkProblems }) => linkProblems);
   return LINK_FINDING_KINDS.flatMap((kind) => {
     const all = reported.filter((problem) => problem.kind === kind);
     // For a problem of mirror partitions, add up all brokers' counts, because only a partition's leader reports it. For a problem of a
@@ -27,7 +27,7 @@ function lagText(problems: readonly LinkProblem[]): string {
 }
 
 /** Returns the severity and the texts of one kind of finding. `link` is the link's name, and `lag` a sentence about the lag, or empty. */
-type DescribeFinding = (count: number, link: string, lag: string) => Pick<Finding, 'severity' | 'message' | 'remedy'>;
+type DescribeFinding = (count: number, link: string, lag: string) => Pick<HealthFinding, 'severity' | 'message' | 'remedy'>;
 
 const mirrors = (count: number) => many(count, 'mirror partition');
 

@@ -1,7 +1,7 @@
 /** Findings about load: partitions that receive far more of their topic's traffic than the others. */
 
 import { many, percent } from '../../base/format-value.ts';
-import { type Finding, isOrAre, Tally } from './findings.ts';
+import { type HealthFinding, isOrAre, Tally } from './findings.ts';
 import { type HotKey, keyText, type PartitionLoad } from './partition-load.ts';
 import type { KnownTopic, TopicLoad } from './reports.ts';
 import type { HealthView } from './view.ts';
@@ -14,11 +14,11 @@ const MIN_RECORDS = 1_000;
 /** A key with at least this share of a hot partition's records is reported as the cause. */
 const HOT_KEY_SHARE = 0.3;
 
-export function loadFindings({ report, reports }: HealthView): Finding[] {
+export function loadFindings({ report, reports }: HealthView): HealthFinding[] {
   const hot = new Tally();
   let keyed = 0;
   for (const topic of report.topics) {
-    const loads = [...reports.values()].flatMap(({ loads: all }) => all?.get(topic.topicId) ?? []);
+    const loads = [...reports.values()].flatMap(({ loads: all }) => all.get(topic.topicId) ?? []);
     for (const { partition, share, key } of hotPartitions(topic, loads)) {
       if (key !== undefined) keyed++;
       const reason = key === undefined ? '' : `; the key ${keyText(key)} has ${percent(key.share)} of its records`;

@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../base/errors.ts';
 import { METADATA_TOPIC_ID } from '../../base/ids.ts';
 import { UnreachableBrokerError } from '../cluster/reachability.ts';
-import type { BrokerAnswer, BrokerReport, ClusterReport, ReplicaReport } from './reports.ts';
+import type { BrokerReport, BrokerReportResult, ClusterReport, ReplicaReport } from './reports.ts';
 
 /**
  * The condition of a partition.
@@ -17,12 +17,7 @@ import type { BrokerAnswer, BrokerReport, ClusterReport, ReplicaReport } from '.
 export type PartitionStatus = 'healthy' | 'under-replicated' | 'refusing' | 'unknown' | 'leaderless' | 'offline';
 
 /** The number of partitions in each {@link PartitionStatus}, and in all. */
-export type PartitionCounts = Readonly<Record<PartitionStatus | 'total', number>> & {
-  /** @deprecated Use `healthy`. */
-  readonly whole: number;
-  /** @deprecated Use `unknown`. */
-  readonly untold: number;
-};
+export type PartitionCounts = Readonly<Record<PartitionStatus | 'total', number>>;
 
 export interface PartitionHealth {
   /** The Raft group, as TOPIC/PARTITION or `metadata`. */
@@ -44,7 +39,7 @@ export type Reports = ReadonlyMap<number, BrokerReport>;
 /** Returns the reports of the brokers that responded. */
 export function reportsOf({ brokers }: ClusterReport): Reports {
   return new Map(
-    brokers.flatMap(({ brokerId, told: reported }) => (reported instanceof FlotillaError ? [] : [[brokerId, reported] as const])),
+    brokers.flatMap(({ brokerId, report: reported }) => (reported instanceof FlotillaError ? [] : [[brokerId, reported] as const])),
   );
 }
 
@@ -56,7 +51,7 @@ export function metadataHealth(reports: Reports): PartitionHealth | undefined {
 
 export function* partitionHealths({ topics, brokers }: ClusterReport, reports: Reports): Generator<PartitionHealth> {
   // Find the brokers that run but advertise an address that this client cannot reach. Their partitions do have leaders.
-  const isOutOfReach = ({ alive, told: reported }: BrokerAnswer) => alive && reported instanceof UnreachableBrokerError;
+  const isOutOfReach = ({ alive, report: reported }: BrokerReportResult) => alive && reported instanceof UnreachableBrokerError;
   const outOfReach = new Set(brokers.filter(isOutOfReach).map(({ brokerId }) => brokerId));
   for (const { topicId, name, partitions } of topics) {
     for (const { partition, replicas, leader } of partitions) {

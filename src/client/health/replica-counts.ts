@@ -1,12 +1,12 @@
 /** Findings about topics whose number of replicas gives less protection than it suggests. */
 import { byMachine } from '../../base/failure-domains.ts';
 import { many } from '../../base/format-value.ts';
-import { type Finding, finding, Tally } from './findings.ts';
+import { finding, type HealthFinding, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
-export function replicaCountFindings({ report, reports, dataBrokers, unwritable }: HealthView): Finding[] {
+export function replicaCountFindings({ report, reports, dataBrokers, unwritable }: HealthView): HealthFinding[] {
   const targets = new Map(report.moves.map(({ topic, partition, target }) => [`${topic}/${partition}`, target.length]));
-  const minInsyncOf = new Map([...reports.values()].flatMap(({ minInsyncReplicas = [] }) => [...minInsyncReplicas]));
+  const minInsyncOf = new Map([...reports.values()].flatMap(({ minInsyncReplicas }) => [...minInsyncReplicas]));
   const pairs = new Tally();
   const short = new Tally();
   for (const { topicId, name, partitions } of report.topics) {

@@ -18,87 +18,65 @@ import type { PartitionLoad } from './partition-load.ts';
  */
 export type ReplicaTroubleKind = 'opening' | 'failed' | 'quarantined' | 'damaged' | 'on-probation';
 
-/**
- * One broker's report on itself.
- *
- * A legacy broker, below, is one whose release lacks the Health call. A release that has the call but predates one of the optional lists
- * reports that list as empty, not as undefined.
- */
+/** One broker's report on itself. */
 export interface BrokerReport {
-  /**
-   * The version of the broker's package. This field and the following ones up to `scrub` are undefined for a legacy broker (one whose
-   * release lacks the Health call).
-   */
-  readonly release: string | undefined;
+  /** The version of the broker's package. */
+  readonly release: string;
   /** Increases with each start of the broker's process. */
-  readonly incarnation: number | undefined;
+  readonly incarnation: number;
   /** The range of feature levels that the broker supports. */
-  readonly features: { readonly min: number; readonly max: number } | undefined;
+  readonly features: { readonly min: number; readonly max: number };
   /** The finalized feature level, as this broker knows it. */
-  readonly featureLevel: number | undefined;
+  readonly featureLevel: number;
+  /** Undefined until the broker has measured its disk. */
   readonly disk: DiskReport | undefined;
   readonly scrub: { readonly running: boolean; readonly segments: number; readonly segmentsDone: number } | undefined;
   /** The active controller's broker id, or 0 if none is known. */
   readonly controllerId: number;
-  /** The broker ids of the metadata quorum. Empty if the broker's release lacks the Health call. */
+  /** The broker ids of the metadata quorum. */
   readonly controllers: readonly number[];
   /** The broker from which the metadata quorum was recovered after losing its majority, as long as it is the only controller. */
   readonly quorumRecoveredOn?: number | undefined;
   readonly metadataIndex: number;
-  /**
-   * How many milliseconds the broker's wall clock is ahead of this client's, accurate to the duration of the call. Undefined if the
-   * broker's release does not report its clock.
-   */
-  readonly clockAheadMs?: number | undefined;
-  /** All registered brokers that this broker knows. Empty if the broker's release lacks the Health call. */
+  /** How many milliseconds the broker's wall clock is ahead of this client's, accurate to the duration of the call. */
+  readonly clockAheadMs: number;
+  /** All registered brokers that this broker knows. */
   readonly brokers: readonly { readonly brokerId: number; readonly alive: boolean; readonly state: string }[];
-  /** The reasons why the broker is not ready. Empty if it is ready, or if its release lacks the Health call. */
+  /** The reasons why the broker is not ready. Empty if it is ready. */
   readonly notReady: readonly string[];
   /** The broker's replicas that participate in their groups, by topic id and then by partition. Empty if replicas were not requested. */
   readonly replicas: ReadonlyMap<string, ReadonlyMap<number, ReplicaReport>>;
-  /** The min.insync.replicas of the topics in `replicas`, by topic id. A release below feature level 9 reports none. */
-  readonly minInsyncReplicas?: ReadonlyMap<string, number> | undefined;
-  /**
-   * The produce traffic of the partitions that the broker leads, by topic id. Empty if replicas were not requested. Undefined if the
-   * broker's release lacks the Health call.
-   */
-  readonly loads?: ReadonlyMap<string, TopicLoad> | undefined;
+  /** The min.insync.replicas of the topics in `replicas`, by topic id. */
+  readonly minInsyncReplicas: ReadonlyMap<string, number>;
+  /** The produce traffic of the partitions that the broker leads, by topic id. Empty if replicas were not requested. */
+  readonly loads: ReadonlyMap<string, TopicLoad>;
   /** The problems of the broker's replicas. The Health call returns the first 1,000 of each kind, and `troubleCount` has the total. */
   readonly troubles: readonly ReplicaTrouble[];
   readonly troubleCount: number;
-  /**
-   * How many replica problems of each kind did not fit in `troubles`. A release below feature level 9 lists 1,000 problems in all, and does
-   * not report the kinds of the others.
-   */
-  readonly unlistedTroubles?: readonly { readonly kind: ReplicaTroubleKind; readonly count: number }[] | undefined;
-  /** Problems of internal topics and of ACLs. Several brokers may report the same one. Undefined if the release lacks the Health call. */
-  readonly flaws?: readonly { readonly kind: string; readonly detail: string }[] | undefined;
-  /** What limits the broker, if it is holding clients back: `loop`, `disk`, `replication` or `memory`. Older releases do not report it. */
+  /** How many replica problems of each kind did not fit in `troubles`. */
+  readonly unlistedTroubles: readonly { readonly kind: ReplicaTroubleKind; readonly count: number }[];
+  /** Problems of internal topics and of ACLs. Several brokers may report the same one. */
+  readonly flaws: readonly { readonly kind: string; readonly detail: string }[];
+  /** What limits the broker, if it is holding clients back: `loop`, `disk`, `replication` or `memory`. */
   readonly limitedBy?: string | undefined;
-  /**
-   * The names of the listeners that other machines can reach and that lack TLS or a login. Undefined if the broker's release lacks the
-   * Health call.
-   */
-  readonly exposedListeners?: readonly string[] | undefined;
-  /** How much of each connection limit the clients of each listener use. Undefined if the broker's release lacks the Health call. */
-  readonly connectionLimits?: readonly ConnectionUsage[] | undefined;
-  /**
-   * The certificates that the listeners currently use, and the authorities that they trust. Undefined if the broker's release lacks the
-   * Health call.
-   */
-  readonly certificates?: readonly CertificateReport[] | undefined;
+  /** The names of the listeners that other machines can reach and that lack TLS or a login. */
+  readonly exposedListeners: readonly string[];
+  /** How much of each connection limit the clients of each listener use. */
+  readonly connectionLimits: readonly ConnectionUsage[];
+  /** The certificates that the listeners currently use, and the authorities that they trust. */
+  readonly certificates: readonly CertificateReport[];
   /**
    * The partitions that the broker leads and that have an open transaction, oldest first, at most 1,000. Empty if replicas were not
-   * requested. Undefined if the broker's release lacks the Health call.
+   * requested.
    */
-  readonly heldPartitions?: readonly HeldPartitionReport[] | undefined;
+  readonly heldPartitions: readonly HeldPartitionReport[];
   /**
    * The state of the object store for tiered storage and backups. Undefined if the broker has no store and needs none, or if replicas were
    * not requested.
    */
   readonly store?: StoreReport | undefined;
   /** The problems of cluster links, and of the mirror partitions that the broker leads. Empty if replicas were not requested. */
-  readonly linkProblems?: readonly LinkProblem[] | undefined;
+  readonly linkProblems: readonly LinkProblem[];
   /** The state of the balancer, which moves replicas between brokers. Only the active controller reports it. */
   readonly balancer?: BalancerReport | undefined;
 }
@@ -121,9 +99,9 @@ export interface CertificateReport {
   readonly isAuthority: boolean;
   /**
    * Who depends on the certificate. `listener`: it is the broker's own, or an authority in its chain. `clients`: it is a trusted authority
-   * that may have issued client certificates. `nobody`: it is neither. Undefined if the broker's release does not report this.
+   * that may have issued client certificates. `nobody`: it is neither.
    */
-  readonly neededBy?: string | undefined;
+  readonly neededBy: string;
   /** If the certificate's files were replaced on disk but the broker could not use the new ones, this says why. Otherwise undefined. */
   readonly problem: string | undefined;
 }
@@ -151,10 +129,7 @@ export interface ReplicaReport {
   readonly leader: number;
   /** The ids of the brokers whose voting replicas are not in sync. Only the leader reports them. */
   readonly lagging: readonly number[];
-  /**
-   * True if this replica leads and rejects records, because fewer replicas are in sync than min.insync.replicas requires. Always false for
-   * a release without the Health call.
-   */
+  /** True if this replica leads and rejects records, because fewer replicas are in sync than min.insync.replicas requires. */
   readonly refusesRecords: boolean;
   /** Leader only: min.insync.replicas, if the partition rejects records because it has fewer replicas than that. */
   readonly unreachableMinInsync?: number | undefined;
@@ -180,7 +155,7 @@ export interface KnownTopic {
     readonly leader: number;
     /** True if an operator chose the brokers of this partition's replicas. */
     readonly pinned?: boolean | undefined;
-    /** Past recoveries with data loss, oldest first. Older releases report none. */
+    /** Past recoveries with data loss, oldest first. */
     readonly recoveries?: readonly Pick<PartitionRecovery, 'brokerId' | 'endOffset' | 'atMs' | 'restart'>[];
   }[];
 }
@@ -207,12 +182,7 @@ export interface BrokerReportResult {
   readonly dedicatedController?: boolean | undefined;
   /** The broker's report, or an error if it did not respond. */
   readonly report: BrokerReport | FlotillaError;
-  /** @deprecated Use `report`. */
-  readonly told: BrokerReport | FlotillaError;
 }
-
-/** A registered broker with its health report, or the error of asking for it, in `told`. */
-export type BrokerAnswer = Omit<BrokerReportResult, 'report'>;
 
 /** All reports on a cluster, collected at about the same time. */
 export interface ClusterReport {
@@ -223,5 +193,5 @@ export interface ClusterReport {
   /** The open transactions that the caller may describe. Undefined if the coordinators were not asked. */
   readonly transactions?: readonly TransactionDescription[] | undefined;
   /** All registered brokers, sorted by id. */
-  readonly brokers: readonly BrokerAnswer[];
+  readonly brokers: readonly BrokerReportResult[];
 }

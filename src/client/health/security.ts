@@ -1,7 +1,7 @@
 /** Findings about security: listeners that are open to other machines, and certificates that need renewing. */
 
 import { many } from '../../base/format-value.ts';
-import { type Finding, finding, isOrAre, Tally } from './findings.ts';
+import { finding, type HealthFinding, isOrAre, Tally } from './findings.ts';
 import type { CertificateReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
@@ -12,14 +12,14 @@ const DAY_MS = 86_400_000;
  */
 const NOTICE_MS = 21 * DAY_MS;
 
-export function securityFindings(view: HealthView): Finding[] {
+export function securityFindings(view: HealthView): HealthFinding[] {
   return [...exposedFindings(view), ...certificateFindings(view)];
 }
 
 /** Reports listeners that other machines can reach without both TLS and a login. It is a notice, because the network may be trusted. */
-function exposedFindings({ reports }: HealthView): Finding[] {
+function exposedFindings({ reports }: HealthView): HealthFinding[] {
   const tally = new Tally();
-  for (const [brokerId, { exposedListeners = [] }] of reports) {
+  for (const [brokerId, { exposedListeners }] of reports) {
     for (const listener of exposedListeners) tally.add(() => `${listener} of broker ${brokerId}`);
   }
   const message = `${many(tally.count, 'listener')} ${isOrAre(tally.count)} open to other machines without both TLS and a login.`;
@@ -32,11 +32,11 @@ function exposedFindings({ reports }: HealthView): Finding[] {
   );
 }
 
-function certificateFindings({ reports }: HealthView): Finding[] {
+function certificateFindings({ reports }: HealthView): HealthFinding[] {
   const expired = new Tally();
   const expiring = new Tally();
   const stale = new Tally();
-  for (const [brokerId, { certificates = [] }] of reports) {
+  for (const [brokerId, { certificates }] of reports) {
     // List each certificate once, even if several listeners use it.
     const relevant = certificates.filter(isRelevant);
     const byCertificate = (list: readonly CertificateReport[]) => list.map((each) => [`${each.subject} ${each.leftMs}`, each] as const);
@@ -66,7 +66,7 @@ function certificateFindings({ reports }: HealthView): Finding[] {
   ];
 }
 
-/** Whether connections fail once this certificate has expired. Older releases do not report that for authorities. */
+/** Whether connections fail once this certificate has expired. */
 function isRequired({ isAuthority, neededBy }: CertificateReport): boolean {
   return !isAuthority || neededBy === 'listener';
 }

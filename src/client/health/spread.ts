@@ -1,8 +1,8 @@
 /** Findings about Raft groups that would lose their majority with one machine or one rack, although a better placement exists. */
 import { compareBySharedDomains, domainsOf, type FailureDomains, mayHold, sharedDomainCount } from '../../base/failure-domains.ts';
 import { many } from '../../base/format-value.ts';
-import { type Finding, finding, Tally } from './findings.ts';
-import type { BrokerAnswer } from './reports.ts';
+import { finding, type HealthFinding, Tally } from './findings.ts';
+import type { BrokerReportResult } from './reports.ts';
 import type { HealthView } from './view.ts';
 
 /** A kind of failure domain: 'machine' or 'rack'. */
@@ -28,9 +28,9 @@ const kinds = {
   rack: { replicas: 'replicas-in-one-rack', controllers: 'controllers-in-one-rack' },
 } as const;
 
-export function spreadFindings(view: HealthView): Finding[] {
+export function spreadFindings(view: HealthView): HealthFinding[] {
   const { brokers: all } = view.report;
-  const located = (broker: BrokerAnswer): Broker => {
+  const located = (broker: BrokerReportResult): Broker => {
     const { brokerId, rack, machine, alive } = broker;
     return { ...domainsOf(broker), brokerId, names: { rack, machine }, takes: alive && view.stateOf(brokerId) === 'active' };
   };
@@ -41,7 +41,7 @@ export function spreadFindings(view: HealthView): Finding[] {
   });
 }
 
-function partitionFindings({ report, balancer }: HealthView, locations: Locations): Finding[] {
+function partitionFindings({ report, balancer }: HealthView, locations: Locations): HealthFinding[] {
   const { level } = locations;
   const tally = new Tally();
   let hasPinned = false;
@@ -61,7 +61,7 @@ function partitionFindings({ report, balancer }: HealthView, locations: Location
   return finding(kinds[level].replicas, 'degraded', tally, message, remedy);
 }
 
-function quorumFindings({ metadata }: HealthView, locations: Locations): Finding[] {
+function quorumFindings({ metadata }: HealthView, locations: Locations): HealthFinding[] {
   const { level } = locations;
   const before = metadata?.replicas ?? [];
   const first = locations.crowdingOf(before);
@@ -98,7 +98,7 @@ class Locations {
     this.level = level;
     for (const broker of brokers) {
       this.#byId.set(broker.brokerId, broker);
-      if (broker.takes) this.#takers.set(broker[level], [...(this.#takers.get(broker[level]) ?? []), broker]);
+      if (broker.takes) this.#takers.getOrInsert(broker[level], []).push(broker);
     }
   }
 

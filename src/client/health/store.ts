@@ -12,7 +12,7 @@ import {
   type StoreReport,
   sumOfTiers,
 } from '../../contracts/tiers.ts';
-import { type Finding, MAX_NAMED } from './findings.ts';
+import { type HealthFinding, MAX_NAMED } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 /** Sums up the brokers' reports on the object store. Returns undefined if no broker has or needs a store. */
@@ -31,7 +31,7 @@ export function storeHealth({ reports }: HealthView): StoreHealth | undefined {
   };
 }
 
-export function storeFindings(view: HealthView): Finding[] {
+export function storeFindings(view: HealthView): HealthFinding[] {
   return STORE_FINDING_KINDS.flatMap((kind) => {
     const problems = problemsOf(view, kind);
     if (problems.length === 0) return [];
@@ -77,7 +77,7 @@ function idleController({ reports, controllerId = 0 }: HealthView): StoreReport[
 }
 
 /** Returns the severity and the texts of one kind of finding, given the number of affected items. */
-type DescribeFinding = (count: number, view: HealthView) => Pick<Finding, 'severity' | 'message' | 'remedy'>;
+type DescribeFinding = (count: number, view: HealthView) => Pick<HealthFinding, 'severity' | 'message' | 'remedy'>;
 
 const texts: Readonly<Record<StoreFindingKind, DescribeFinding>> = {
   'store-missing': (count) => ({

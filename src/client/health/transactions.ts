@@ -5,7 +5,7 @@ import { many, printable } from '../../base/format-value.ts';
 import { formatGroupName } from '../../base/group-name.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
 import type { TransactionDescription } from '../admin/transactions.ts';
-import { type Finding, isOrAre, MAX_NAMED, type Severity } from './findings.ts';
+import { type HealthFinding, isOrAre, MAX_NAMED, type Severity } from './findings.ts';
 import type { HeldPartitionReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
@@ -35,7 +35,7 @@ type DiagnosedTransaction = LongTransaction & Diagnosis;
  * Reports stuck transactions as degraded, and other long ones as a notice. An application may use its entire transaction timeout, and
  * `cluster roll` must not wait for that.
  */
-export function transactionFindings(view: HealthView): Finding[] {
+export function transactionFindings(view: HealthView): HealthFinding[] {
   const judged = longTransactions(view).map((transaction) => ({ ...transaction, ...diagnose(transaction, view.leaderless) }));
   const stuck = judged.filter(({ isStuck }) => isStuck);
   const open = judged.filter(({ isStuck }) => !isStuck);
@@ -47,7 +47,7 @@ export function transactionFindings(view: HealthView): Finding[] {
 }
 
 /** Builds one finding for these transactions, with the advice for the oldest. */
-function findingOf(kind: string, severity: Severity, transactions: readonly DiagnosedTransaction[], what: string): Finding[] {
+function findingOf(kind: string, severity: Severity, transactions: readonly DiagnosedTransaction[], what: string): HealthFinding[] {
   const [oldest] = transactions;
   if (oldest === undefined) return [];
   const { length: count } = transactions;
@@ -66,7 +66,7 @@ function longTransactions({ report, reports }: HealthView): LongTransaction[] {
     const { producerId, ageMs = 0 } = described;
     if (ageMs >= LONG_TRANSACTION_MS) byProducer.set(producerId, { producerId, ageMs, described, holds: [] });
   }
-  for (const held of [...reports.values()].flatMap(({ heldPartitions = [] }) => heldPartitions)) {
+  for (const held of [...reports.values()].flatMap(({ heldPartitions }) => heldPartitions)) {
     const { producerId, ageMs } = held;
     const known = byProducer.get(producerId);
     if (known !== undefined) known.holds.push(held);

@@ -3,7 +3,7 @@ import type { BalancerReport } from '../../base/balancer-status.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { Tally } from './findings.ts';
 import { metadataHealth, type PartitionHealth, type PartitionStatus, partitionHealths, type Reports, reportsOf } from './partitions.ts';
-import type { BrokerAnswer, BrokerReport, ClusterReport, DiskReport } from './reports.ts';
+import type { BrokerReport, BrokerReportResult, ClusterReport, DiskReport } from './reports.ts';
 
 export interface BrokerHealth {
   readonly brokerId: number;
@@ -17,7 +17,7 @@ export interface BrokerHealth {
    * controller, and `down` if they do not.
    */
   readonly state: string;
-  /** Undefined if the broker did not respond, or its release does not report it. */
+  /** Undefined if the broker did not respond. */
   readonly release: string | undefined;
   readonly features: { readonly min: number; readonly max: number } | undefined;
   readonly disk: DiskReport | undefined;
@@ -29,9 +29,6 @@ export interface BrokerHealth {
 
 /** All partition statuses, the most severe first. */
 export const conditions: readonly PartitionStatus[] = ['offline', 'leaderless', 'refusing', 'unknown', 'under-replicated', 'healthy'];
-
-/** The feature level of the first release with the balancer. Below it, the balancer only restores lost replicas. */
-export const FIRST_BALANCER_LEVEL = 17;
 
 /**
  * Returns the balancer's report, which the active controller sends. A deposed controller may still send one too, so the report with the
@@ -79,38 +76,36 @@ export class HealthView {
   }
 
   /** All brokers but the dedicated controllers. */
-  get dataBrokers(): BrokerAnswer[] {
+  get dataBrokers(): BrokerReportResult[] {
     return this.report.brokers.filter(({ dedicatedController }) => !dedicatedController);
   }
 
   /** The balancer's report. `protects` is true if it spreads replicas and relieves disks by itself. */
   get balancer(): (BalancerReport & { readonly protects: boolean }) | undefined {
     const report = newestBalancerReport(this.reports);
-    return report && { ...report, protects: report.mode !== 'off' && (this.featureLevel ?? 0) >= FIRST_BALANCER_LEVEL };
+    return report && { ...report, protects: report.mode !== 'off' };
   }
 
   get controllerId(): number | undefined {
-    // `metadata` is undefined if only releases without the Health call responded. They report the quorum's leader, but not its voters.
-    if (this.metadata !== undefined) return this.metadata.leader || undefined;
-    return [...this.reports.values()].find(({ controllerId }) => controllerId !== 0)?.controllerId;
+    return this.metadata?.leader || undefined;
   }
 
   /** The cluster's feature level. It is the highest that any broker reports, because feature levels only rise. */
   get featureLevel(): number | undefined {
-    const reported = [...this.reports.values()].flatMap(({ featureLevel }) => featureLevel ?? []);
+    const reported = [...this.reports.values()].map(({ featureLevel }) => featureLevel);
     return reported.length === 0 ? undefined : Math.max(...reported);
   }
 
-  /** Returns the state that an operator requested for the broker, from the report with the newest metadata that lists brokers. */
+  /** Returns the state that an operator requested for the broker, from the report with the newest metadata. */
   stateOf(brokerId: number): string {
     let newest: BrokerReport | undefined;
     for (const report of this.reports.values()) {
-      if (report.brokers.length > 0 && report.metadataIndex >= (newest?.metadataIndex ?? 0)) newest = report;
+      if (report.metadataIndex >= (newest?.metadataIndex ?? 0)) newest = report;
     }
     return newest?.brokers.find((broker) => broker.brokerId === brokerId)?.state ?? 'active';
   }
 
-  brokerHealth({ brokerId, address, rack, machine, alive, told: reported }: BrokerAnswer): BrokerHealth {
+  brokerHealth({ brokerId, address, rack, machine, alive, report: reported }: BrokerReportResult): BrokerHealth {
     const leaders = this.leaders.get(brokerId) ?? 0;
     const replicas = this.replicas.get(brokerId) ?? 0;
     const broker = {

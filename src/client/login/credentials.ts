@@ -1,5 +1,5 @@
 /** Holds the client's password or token. It fetches a new one before a token expires, and after a broker rejects the current one. */
-import { fromLenientBase64, toBase64 } from '../../base/base64.ts';
+import { fromLenientBase64 } from '../../base/base64.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { Secret } from '../../base/secret.ts';
@@ -132,7 +132,7 @@ export class Credentials {
   #createCredential(secret: Secret): Credential {
     const { username } = this.#sasl;
     const text = secret.reveal();
-    const header = username === undefined ? `Bearer ${text}` : `Basic ${toBase64(new TextEncoder().encode(`${username}:${text}`))}`;
+    const header = username === undefined ? `Bearer ${text}` : `Basic ${new TextEncoder().encode(`${username}:${text}`).toBase64()}`;
     const lifeMs = username === undefined ? remainingLifetimeMs(text, this.#environment.wallMs()) : Number.POSITIVE_INFINITY;
     const nowMs = this.#environment.monotonicMs();
     return {

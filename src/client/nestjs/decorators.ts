@@ -95,7 +95,7 @@ export function JobHandler<const Queued extends string | Topic>(
 export function declarationsOf(instance: unknown): Map<string | symbol, HandlerDeclaration[]> {
   const found = new Map<string | symbol, HandlerDeclaration[]>();
   for (let each = instance; typeof each === 'object' && each !== null; each = Object.getPrototypeOf(each)) {
-    for (const [method, declared] of declarations.get(each as object) ?? []) if (!found.has(method)) found.set(method, declared);
+    for (const [method, declared] of declarations.get(each as object) ?? []) found.getOrInsert(method, declared);
   }
   return found;
 }
@@ -116,10 +116,9 @@ function decorator<Received>(
     const topicList: SubscribedTopic[] = [topics].flat();
     if (topicList.some((topic) => !topic)) throw refusal('has no topic. If you import the topic, check for a circular import');
 
-    const methods = declarations.get(prototype) ?? new Map<string | symbol, HandlerDeclaration[]>();
+    const methods = declarations.getOrInsertComputed(prototype, () => new Map());
     const declaration = { kind, group: options.group, topics: topicList.map(nameOf), start };
-    methods.set(method, [...(methods.get(method) ?? []), declaration]);
-    declarations.set(prototype, methods);
+    methods.getOrInsert(method, []).push(declaration);
   };
 }
 

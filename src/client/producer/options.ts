@@ -38,10 +38,10 @@ export interface ProducerOptions {
   /**
    * How batches are compressed. Default: none.
    *
-   * `auto` decides per topic. It compresses batches of at least 4 KiB that shrink by at least a fifth, with zstd (gzip before Node 22.15),
-   * and uses Node's thread pool for large ones. Data that does not shrink is sent uncompressed and tried again occasionally.
+   * `auto` decides per topic. It compresses batches of at least 4 KiB that shrink by at least a fifth, with zstd, and uses Node's thread
+   * pool for large ones. Data that does not shrink is sent uncompressed and tried again occasionally.
    *
-   * A codec name compresses every batch. If the codec is not available, creating the producer throws UNSUPPORTED_COMPRESSION_TYPE.
+   * A codec name compresses every batch. If the codec's package does not load, sends reject with UNSUPPORTED_COMPRESSION_TYPE.
    */
   readonly compression?: CompressionName | 'auto' | undefined;
   /**
@@ -126,12 +126,9 @@ export function checkOptions(observer: Pick<Observer, 'warnOnce'>, options: unkn
   return { queues, streams, maxBufferedBytes, partitioner, interceptors, transactionalId, transactionTimeoutMs };
 }
 
-/**
- * Sets up `compression: 'auto'` with a codec that every SDK consumer can read without an extra package. Returns undefined if there is none.
- */
+/** Sets up `compression: 'auto'`. Returns undefined if the platform has no zstd. */
 function autoCompression({ autoCodec, compression }: Cluster['codecs']): AutoCompression | undefined {
-  const name = (['zstd', 'gzip'] as const).find((each) => compression.has(each));
-  const codec = autoCodec ?? (name && compression.get(name));
+  const codec = autoCodec ?? (compression.has('zstd') ? compression.get('zstd') : undefined);
   return codec && new AutoCompression(codec);
 }
 

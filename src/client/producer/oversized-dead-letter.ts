@@ -53,7 +53,7 @@ function shortenHeader(header: RecordHeader): RecordHeader {
   return value !== null && LONG_DEAD_LETTER_HEADERS.includes(key) ? { key, value: value.subarray(0, SHORT_HEADER_BYTES) } : header;
 }
 
-/** Encodes the record as the smallest possible batch, using only codecs that every consumer can read without an extra package. */
+/** Encodes the record as the smallest possible batch, using only the codecs that come with Node. */
 function smallestBatch({ compression, crc32c }: Codecs, { key, value, headers, timestamp }: Record, isTransactional: boolean): Uint8Array {
   const builder = new BatchBuilder({ crc32c, isTransactional });
   builder.append(key, value, headers, timestamp);

@@ -341,7 +341,7 @@ export class PartitionQueue implements StreamedQueue {
     try {
       this.#sealer.seal(batch, () => this.#wake());
     } catch (error) {
-      this.#settle(batch, new FlotillaError('INVALID_RECORD', `Cannot compress the batch: ${sentenceOf(error)}`, { cause: error }));
+      this.#settle(batch, compressionFailure(error));
       return undefined;
     }
     batch.ordinal = this.#nextOrdinal++;
@@ -631,4 +631,10 @@ export class PartitionQueue implements StreamedQueue {
 function noteMaybeAppended({ maybeAppended }: ProducerBatch, error: FlotillaError): FlotillaError {
   if (!maybeAppended) return error;
   return new FlotillaError(error.code, `${sentenceOf(error)} The record may have been appended before.`, { cause: error });
+}
+
+/** A codec whose package does not load is no fault of the records, so that error keeps its code. */
+function compressionFailure(error: unknown): FlotillaError {
+  if (error instanceof FlotillaError && error.code === 'UNSUPPORTED_COMPRESSION_TYPE') return error;
+  return new FlotillaError('INVALID_RECORD', `Cannot compress the batch: ${sentenceOf(error)}`, { cause: error });
 }

@@ -77,7 +77,7 @@ export class Producer extends Sender implements AsyncDisposable {
    * ```
    * @throws {@link TransactionOutcomeUnknownError} if the transaction may have committed. After any other error it has not committed:
    *   FlotillaError TRANSACTION_ABORTED (run it again), PRODUCER_FENCED (another producer has the `transactionalId`, so close this one),
-   *   UNSUPPORTED_VERSION (the cluster does not support transactions), INVALID_TRANSACTION_TIMEOUT, TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+   *   INVALID_TRANSACTION_TIMEOUT, TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
    *   INVALID_REQUIRED_ACKS, INVALID_TXN_STATE (a nested call), THROTTLING_QUOTA_EXCEEDED (10,000 calls are already waiting), CLOSED,
    *   ABORTED, and the errors of {@link send}
    */

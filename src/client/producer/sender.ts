@@ -16,7 +16,7 @@ import { BatchResults } from './batch-results.ts';
 import { DueQueues } from './due-queues.ts';
 import { type FollowedRecord, FollowedRecords } from './followed-records.ts';
 import { type Send, tracingInterceptor, wrapInInterceptors } from './interceptors.ts';
-import { hasUnsupportedId, partitionOfJob } from './job-ids.ts';
+import { partitionOfJob } from './job-ids.ts';
 import type { ProducerSettings } from './options.ts';
 import { shrinkDeadLetter } from './oversized-dead-letter.ts';
 import type { PartitionQueue, QueueOwner, QueueSettings } from './partition-queue.ts';
@@ -374,7 +374,7 @@ export abstract class Sender implements QueueOwner {
   #accept(name: string, record: EncodedRecord, size: number, waiting: WaitingCaller | undefined, sinceMs?: number): void {
     this.#buffer.add(size);
     const topic = this.#topics.get(name) ?? this.#openAtOnce(name);
-    if (topic && !this.#awaitsMetadata(topic.state, record) && !hasUnsupportedId(record, this.metadata)) {
+    if (topic && !this.#awaitsMetadata(topic.state, record)) {
       this.#append(topic, record, size, waiting, sinceMs);
       return;
     }
@@ -469,8 +469,6 @@ export abstract class Sender implements QueueOwner {
         const highest = held.reduce((most, { record }) => Math.max(most, record.partition ?? 0), 0);
         // Refresh if a record names an unknown partition. If it does not exist, only its records fail, when they are appended.
         if (highest >= state.partitions.length) await this.metadata.topicWith(name, highest, signal).catch(() => {});
-        // Refresh before rejecting a job id, because the feature level may have been raised since the last refresh.
-        if (held.some(({ record }) => hasUnsupportedId(record, this.metadata))) await abortable(this.metadata.refresh(), signal);
         const topic = this.#topics.get(name) ?? this.#openTopic(state, await abortable(this.identify(), signal));
         // Loop until `held` stays empty. A record that fails frees space, which may admit more records to the end of `held`.
         while (held.length > 0) this.#appendHeld(topic, held.splice(0));

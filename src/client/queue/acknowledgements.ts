@@ -1,7 +1,6 @@
 /** Buffers a queue worker's acknowledgements until the partition's leader has answered them. */
 
 import type { MessageInitShape } from '@bufbuild/protobuf';
-import { groupBy } from '../../base/lists.ts';
 import { type AcknowledgementSchema, AcknowledgementType } from '../../gen/flotilla/v1/queue_pb.ts';
 
 /** An acknowledgement that no leader has answered for this long is dropped, and reported as not stored. */
@@ -103,9 +102,7 @@ export class Acknowledgements {
       else if (route === undefined || isFull || (taken.get(route)?.length ?? 0) >= MAX_PER_REQUEST) this.#waiting.push(pending);
       else {
         characters += length;
-        const ofRoute = taken.get(route);
-        if (ofRoute === undefined) taken.set(route, [pending]);
-        else ofRoute.push(pending);
+        taken.getOrInsert(route, []).push(pending);
       }
     }
     return taken;
@@ -136,7 +133,7 @@ export function groupAcknowledgements(all: readonly PendingAcknowledgement[]): P
       last = { pending, key: `${lock.partition} ${lock.holder} ${lock.offset < 0} ${keyOfOutcome(outcome)}` };
     return last.key;
   };
-  return [...groupBy(all, keyOf).values()];
+  return [...Map.groupBy(all, keyOf).values()];
 }
 
 function keyOfOutcome({ type, delayMs, deliveryLimit, reason = '', stack = '' }: RecordOutcome): string {

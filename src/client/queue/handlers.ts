@@ -128,10 +128,7 @@ export class Handlers {
     observer.publish('flotilla:failure', fields);
     const failure = { reason, stack: stackOf(error, MAX_STACK_LENGTH) };
     const release: RecordOutcome = { type: 'release', ...failure, delayMs: backoffOf(retry, attempt), deliveryLimit: retry.attempts };
-    // Reject the record after its last attempt if the broker is of an earlier release. Such a broker ignores the worker's limit, and would
-    // deliver the record again.
-    const isLimitUnknown = record.isLastAttempt && retry.attempts !== undefined && record.lock.deliveryLimit === undefined;
-    void held.settle(record.lock, isHopeless || isLimitUnknown ? { type: 'reject', ...failure } : release);
+    void held.settle(record.lock, isHopeless ? { type: 'reject', ...failure } : release);
   }
 
   #failedLate({ topic, partition, offset }: AnyQueueRecord, error: unknown): void {

@@ -21,8 +21,8 @@ export class HeldRecord implements LockName {
   readonly offset: number;
   /** How often the record has been delivered, including this time. */
   readonly deliveries: number;
-  /** The group's `share.delivery.count.limit`. Undefined from a broker of an earlier release. */
-  readonly deliveryLimit: number | undefined;
+  /** The group's `share.delivery.count.limit`. */
+  readonly deliveryLimit: number;
   readonly lockMs: number;
   /** `takenMs` is when `maxWorkMs` starts to count. The lock lasts at least `lockMs` from `lockedMs`. Both are monotonic times. */
   takenMs: number;
@@ -43,7 +43,7 @@ export class HeldRecord implements LockName {
     deliveries: number,
     lockMs: number,
     sentMs: number,
-    deliveryLimit?: number,
+    deliveryLimit: number,
   ) {
     this.topic = topic;
     this.partition = partition;

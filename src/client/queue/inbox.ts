@@ -41,7 +41,7 @@ export class Inbox {
       while ((ranges[at]?.lastOffset ?? record.offset) < record.offset) at++;
       const { deliveries } = must(ranges[at], 'a delivered record has a range', record.offset);
       const name = { partition, holder, offset: record.offset };
-      const lock = new HeldRecord(typed.name, name, deliveries, lockMs, sentMs, deliveryLimit || undefined);
+      const lock = new HeldRecord(typed.name, name, deliveries, lockMs, sentMs, deliveryLimit);
       if (held.add(lock)) this.#arrived.push({ lock, record });
     }
     return isSolo ? this.#arrived[before]?.lock : undefined;

@@ -91,18 +91,12 @@ export class QueueMembership {
   }
 
   #checkIsolation(readCommitted: boolean | undefined): void {
-    const { observer } = this.#cluster;
     const group = this.#fields.groupId;
     const wanted = this.#isolation;
-    const command = commandLine`flotilla queue config ${group} share.isolation.level=${wanted ?? 'read_committed'}`;
-    if (readCommitted === undefined) {
-      const lacks = 'has no default back-off, counts postponed deliveries, and does not set the isolation of a new group';
-      const advice = `The broker of group ${group} is of an earlier release. It ${lacks}. Upgrade it, and run \`${command}\`.`;
-      observer.warnOnce('queue.broker-outdated', { group, advice });
-    } else if (wanted !== undefined && readCommitted !== (wanted === 'read_committed')) {
-      const advice = `isolation has no effect, because group ${group} already has another. To change that, run \`${command}\`.`;
-      observer.warnOnce('option.ignored', { options: ['isolation'], advice });
-    }
+    if (wanted === undefined || readCommitted === (wanted === 'read_committed')) return;
+    const command = commandLine`flotilla queue config ${group} share.isolation.level=${wanted}`;
+    const advice = `isolation has no effect, because group ${group} already has another. To change that, run \`${command}\`.`;
+    this.#cluster.observer.warnOnce('option.ignored', { options: ['isolation'], advice });
   }
 
   #send(leave: boolean, call: CallOptions) {

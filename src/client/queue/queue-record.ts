@@ -24,9 +24,6 @@ export interface QueueRecordSource {
   readonly observer: Observer;
 }
 
-/** The default of `share.delivery.count.limit`. A broker of an earlier release does not report the group's limit. */
-const DEFAULT_DELIVERY_LIMIT = 5;
-
 const ACCEPT = { type: 'accept' } as const;
 
 /**
@@ -62,7 +59,7 @@ export class QueueRecord<Key = Uint8Array | null, Value = Uint8Array | null, Nam
 
   /** True if the record becomes a dead letter when this delivery fails. */
   get isLastAttempt(): boolean {
-    return this.attempt >= (this.#lock.maxAttempts ?? this.#lock.deliveryLimit ?? DEFAULT_DELIVERY_LIMIT);
+    return this.attempt >= (this.#lock.maxAttempts ?? this.#lock.deliveryLimit);
   }
 
   /**

@@ -36,8 +36,7 @@ export type AnyQueue = Queue<AnyQueueRecord>;
  * {@link receive} at a time. It renews the locks of its records, and survives broker failures. A record is delivered at least once.
  *
  * These three can throw FlotillaError UNKNOWN_TOPIC_OR_PARTITION, GROUP_ID_NOT_FOUND (a consumer group has that name),
- * GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED, GROUP_MAX_SIZE_REACHED or UNSUPPORTED_VERSION (the cluster has no queues). The
- * queue is closed then.
+ * GROUP_AUTHORIZATION_FAILED, TOPIC_AUTHORIZATION_FAILED or GROUP_MAX_SIZE_REACHED. The queue is closed then.
  */
 export class Queue<Received extends QueueRecord<unknown, unknown> = QueueRecord> implements AsyncIterable<Received>, AsyncDisposable {
   /** The first of its topics. */

@@ -2,7 +2,6 @@
 
 import type { Timer } from '../../base/environment.ts';
 import type { FlotillaError } from '../../base/errors.ts';
-import { groupBy } from '../../base/lists.ts';
 import type { LeaderHint } from '../../gen/flotilla/v1/common_pb.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import type { TopicState } from '../cluster/metadata-cache.ts';
@@ -107,8 +106,7 @@ export class Routes {
     let needsRefresh = false;
     for (const partition of partitions) {
       if (hint !== undefined && metadata.applyHint(this.#name, partition, hint)) continue;
-      const failures = this.#failures.get(partition) ?? { count: 0, backoff: undefined };
-      this.#failures.set(partition, failures);
+      const failures = this.#failures.getOrInsertComputed(partition, () => ({ count: 0, backoff: undefined }));
       this.#waits.failed(partition, error ?? 'The partition has no leader.');
       if (isFinalRefusal(error, failures.count)) this.#owner.fail(error);
       needsRefresh = true;
@@ -140,7 +138,7 @@ export class Routes {
     const available = Array.from(this.#topic?.partitions ?? [], (_, partition) => partition).filter(
       (each) => !this.#failures.get(each)?.backoff,
     );
-    const led = groupBy(available, (partition) => metadata.leader(this.#name, partition)?.address);
+    const led = Map.groupBy(available, (partition) => metadata.leader(this.#name, partition)?.address);
     for (const address of led.keys()) {
       if (address === undefined || this.#byAddress.has(address)) continue;
       this.#byAddress.set(address, {

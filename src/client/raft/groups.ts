@@ -3,7 +3,6 @@
  * the responses. It also works if a group has no leader or its brokers disagree.
  */
 import { create } from '@bufbuild/protobuf';
-import { hex } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { compareGroupNames, formatGroupName, type GroupName, METADATA_NAME, parseGroupName } from '../../base/group-name.ts';
 import { METADATA_TOPIC_ID } from '../../base/ids.ts';
@@ -69,7 +68,7 @@ function partitionsOf({ name: topic, topicId, partitions }: MetadataResponse['to
   return partitions.map(({ partition, replicas, recoveries }) => ({
     name: { topic, partition },
     assigned: replicas,
-    topicId: hex(topicId),
+    topicId: topicId.toHex(),
     generation: recoveries.at(-1)?.generation ?? 0,
   }));
 }

@@ -1,5 +1,4 @@
 /** The SDK's descriptions of Raft groups and replicas. Indexes count log entries, not records. An index of 0 means none. */
-import { hex } from '../../base/bytes.ts';
 import type { FlotillaError } from '../../base/errors.ts';
 import type { GroupName } from '../../base/group-name.ts';
 import type {
@@ -224,7 +223,7 @@ export function readReplica(wire: WireReplica, brokerId: number, pendingDiskByte
     onProbation: wire.onProbation,
     pendingDiskBytes,
   };
-  return { topicId: hex(wire.topicId), generation: wire.generation, replica };
+  return { topicId: wire.topicId.toHex(), generation: wire.generation, replica };
 }
 
 function readConfiguration({ index, committed, ageMs, voters, outgoing, learners }: WireConfiguration): RaftConfiguration {

@@ -6,12 +6,11 @@
  * `RecordTypeError`.
  */
 import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
-import { optionalPackage } from '../../platform/optional-package.ts';
+import { loadRe2 } from '../../platform/optional-package.ts';
 import { readStrictly } from '../admin/input.ts';
-import { invalidOption, objectLike, oneOf } from '../options/values.ts';
+import { invalidOption, oneOf } from '../options/values.ts';
 import type { Serde } from '../topics/serdes.ts';
 import { avroSerdeFormat } from './avro.ts';
-import { avscSerdeFormat } from './avsc.ts';
 import { jsonSerdeFormat } from './json-schema.ts';
 import { protobufSerdeFormat } from './protobuf.ts';
 import { ownSchema, type ReferencedSchema, referenceList, registrySerde, type SchemaSerdeOptions, serdeReads } from './serde.ts';
@@ -29,11 +28,6 @@ export interface AvroOptions extends JsonSchemaOptions {
    * `standard`, they are the numbers and Buffers that store them. `send` accepts both in either case. Default: `standard`.
    */
   readonly form?: 'standard' | 'readable' | undefined;
-  /**
-   * The options of avsc's `Type.forSchema`. With them, the package `avsc` converts the values, and must be installed. Default: none.
-   * @deprecated Use `form: 'readable'` for logical types.
-   */
-  readonly avsc?: object | undefined;
 }
 
 /**
@@ -44,16 +38,13 @@ export interface AvroOptions extends JsonSchemaOptions {
  * const orders = defineTopic('orders', { key: string(), value: avro<Order>(orderSchema) });
  * ```
  * @param schema the text, or the parsed JSON
- * @throws FlotillaError INVALID_SCHEMA, INVALID_REQUEST (an option is wrong, or avsc is not installed)
+ * @throws FlotillaError INVALID_SCHEMA, INVALID_REQUEST
  */
 export function avro<T = unknown>(schema: string | object, options?: AvroOptions): Serde<T> {
-  const typeOptions = (value: unknown, name: string) => objectLike(value, name, '{ logicalTypes }');
-  const reads = { ...serdeReads, references: referenceList, form: oneOf('standard', 'readable'), avsc: typeOptions };
+  const reads = { ...serdeReads, references: referenceList, form: oneOf('standard', 'readable') };
   const read = readStrictly<AvroOptions>('options', options, reads);
   const own = ownSchema(schema, read.references);
-  if (read.avsc === undefined) return registrySerde(avroSerdeFormat(own, read.form ?? 'standard'), read);
-  if (read.form !== undefined) throw invalidOption('options.form', 'left out if options.avsc is given', read.form);
-  return registrySerde(avscSerdeFormat(optionalPackage('avsc', 'The option avsc'), own, read.avsc), read);
+  return registrySerde(avroSerdeFormat(own, read.form ?? 'standard'), read);
 }
 
 /**
@@ -65,8 +56,7 @@ export function avro<T = unknown>(schema: string | object, options?: AvroOptions
 export function jsonSchema<T = unknown>(schema: string | object, options?: JsonSchemaOptions): Serde<T> {
   if ('~standard' in Object(schema)) throw invalidOption('The schema', 'a JSON Schema, such as the result of z.toJSONSchema()', schema);
   const read = readStrictly<JsonSchemaOptions>('options', options, { ...serdeReads, references: referenceList });
-  const re2 = () => optionalPackage<typeof import('re2js')>('re2js', 'A JSON Schema with patterns').RE2JS;
-  return registrySerde(jsonSerdeFormat(re2, ownSchema(schema, read.references)), read);
+  return registrySerde(jsonSerdeFormat(loadRe2, ownSchema(schema, read.references)), read);
 }
 
 /**

@@ -82,7 +82,7 @@ export function ownSchema(schema: unknown, references: readonly ReferencedSchema
 }
 
 /** Runs `parse`, and converts a library's errors to INVALID_SCHEMA. */
-export function withSchemaErrors<T>(parse: () => T): T {
+function withSchemaErrors<T>(parse: () => T): T {
   try {
     return parse();
   } catch (cause) {

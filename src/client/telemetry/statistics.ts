@@ -34,8 +34,6 @@ export interface ClientStatistics {
     /** The streams to brokers that are currently open. */
     readonly streams: number;
   };
-  /** @deprecated Use `inFlight`. */
-  readonly underWay: ClientStatistics['inFlight'];
 }
 
 /** The gauges among the statistics. */
@@ -77,7 +75,6 @@ export class Counts {
       received: { records: this.receivedRecords, bytes: this.receivedBytes, unreadBytes, lag },
       throttledMs: Math.round(this.#throttledMs),
       inFlight,
-      underWay: inFlight,
     };
   }
 }

@@ -22,7 +22,7 @@ export interface RecordSchedule {
   /**
    * Names the job, in 1 to 1,024 bytes. Queues skip a later record with this id for the topic's `flotilla.job.id.window.ms` (5 minutes by
    * default), and then while this job still waits. `admin.queues` looks a job up, cancels or reschedules it by its id. The id picks
-   * the partition unless the record has a key, which must then be the same in each send. It needs feature level 14.
+   * the partition unless the record has a key, which must then be the same in each send.
    */
   readonly jobId?: string | undefined;
 }

@@ -18,12 +18,7 @@ export class SchemaIds {
   readonly #ids = { key: new WeakMap<RegistryLink, Ids>(), value: new WeakMap<RegistryLink, Ids>() };
 
   static of(cluster: Cluster): SchemaIds {
-    let ids = SchemaIds.#ofClients.get(cluster);
-    if (ids === undefined) {
-      ids = new SchemaIds(cluster);
-      SchemaIds.#ofClients.set(cluster, ids);
-    }
-    return ids;
+    return SchemaIds.#ofClients.getOrInsertComputed(cluster, () => new SchemaIds(cluster));
   }
 
   private constructor(cluster: Cluster) {

@@ -6,7 +6,7 @@
  * write uses an epoch that may have ended.
  */
 import { create } from '@bufbuild/protobuf';
-import { FlotillaError, sentenceOf } from '../../base/errors.ts';
+import { FlotillaError } from '../../base/errors.ts';
 import {
   EndTransactionRequestSchema,
   InitProducerRequestSchema,
@@ -138,11 +138,7 @@ export class ProducerSession {
       const { producer } = await this.#coordinator.call(Transactions.method.initProducer, request, ({ error }) => error, options);
       return this.#adopt(producer);
     } catch (error) {
-      if (!(error instanceof FlotillaError)) throw error;
-      if (error.code === 'PRODUCER_FENCED') throw this.#fence(error);
-      if (error.code !== 'UNSUPPORTED_VERSION') throw error;
-      const remedy = "Upgrade all brokers, then run 'flotilla feature upgrade'.";
-      throw new FlotillaError(error.code, `This cluster does not support transactions: ${sentenceOf(error)} ${remedy}`, { cause: error });
+      throw error instanceof FlotillaError && error.code === 'PRODUCER_FENCED' ? this.#fence(error) : error;
     }
   }
 

@@ -14,9 +14,6 @@ export interface DestinationTopicSpec {
   readonly defaults?: RawConfig;
 }
 
-/** @deprecated Use {@link DestinationTopicSpec}. */
-export type TopicWish = DestinationTopicSpec;
-
 /** An offset in a partition. */
 export interface Position {
   readonly topic: string;

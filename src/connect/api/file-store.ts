@@ -54,12 +54,6 @@ export interface FileStore {
 
 /** The functions of the package `hyparquet` with which a source reads Parquet. The connector imports them, because it pins the package. */
 export interface ParquetLibrary {
-  /** @deprecated Not used: sinks write Parquet without `hyparquet-writer`. */
-  readonly ByteWriter?: new () => { index: number; getBytes(): Uint8Array };
-  /** @deprecated Not used: sinks write Parquet without `hyparquet-writer`. */
-  readonly ParquetWriter?: new (
-    options: never,
-  ) => { write(options: never): unknown; finish(): unknown };
   parquetMetadataAsync(file: never): Promise<unknown>;
   parquetReadObjects(options: never): Promise<readonly unknown[]>;
 }

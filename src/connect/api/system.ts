@@ -42,8 +42,8 @@ export interface Codec {
 }
 
 export interface Codecs {
-  /** Codecs that compress one block at a time. `deflate`, `lz4` and `snappy` have no framing. Node has `zstd` from 22.15 on. */
-  readonly blocks: Readonly<Record<'brotli' | 'deflate' | 'gzip' | 'lz4' | 'snappy' | 'zstd', Codec | undefined>>;
+  /** Codecs that compress one block at a time. `deflate`, `lz4` and `snappy` have no framing. */
+  readonly blocks: Readonly<Record<'brotli' | 'deflate' | 'gzip' | 'lz4' | 'snappy' | 'zstd', Codec>>;
   crc32(bytes: Uint8Array): number;
   randomBytes(count: number): Uint8Array;
   gzip(chunks: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array>;

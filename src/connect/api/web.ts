@@ -1,5 +1,4 @@
 /** Shared code for connectors that use HTTP. */
-import { toBase64 } from '../../base/base64.ts';
 import { HIDDEN, type Secret } from '../../base/secret.ts';
 import type { Setting } from './settings.ts';
 import type { HttpAnswer, HttpRequest } from './system.ts';
@@ -18,7 +17,7 @@ export function retryAfterMs({ headers }: Pick<HttpAnswer, 'headers'>, nowMs: nu
 
 /** Returns the value of the header `Authorization` for a user and a password. */
 export function basicAuthorization(user: string, password: Secret | undefined): string {
-  return `Basic ${toBase64(new TextEncoder().encode(`${user}:${password?.reveal() ?? ''}`))}`;
+  return `Basic ${new TextEncoder().encode(`${user}:${password?.reveal() ?? ''}`).toBase64()}`;
 }
 
 /** Returns an answer's body, decoded as UTF-8. It hides `secrets`. */

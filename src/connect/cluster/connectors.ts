@@ -345,7 +345,7 @@ export class Connectors {
     if (before === undefined && type === 'source') await requireOrphanedOffsetsAccess(this.#parts, name, caller, signal);
     if (heir !== undefined) await this.#requireFlow(name, group, validation.topics, { caller: heir, signal });
     const plainKeys = plainKeysOf(validation);
-    const owned = { owner: { principal: owner.principal, host: owner.host }, stampedOwner: owner.stamp === undefined ? undefined : owner };
+    const owned = { owner: { principal: owner.principal, host: owner.host, stamp: owner.stamp }, stampedOwner: undefined };
     return { type, config, secretKeys, plainKeys, warnings, group, claims, trial, ...owned, pluginVersion: plugin?.version ?? RELEASE };
   }
 

@@ -30,11 +30,8 @@ export interface Definition {
   /** The consumer group of a sink. Not set for a source. */
   readonly group?: string | undefined;
   /** The user whose rights the connector runs with: whoever set the configuration last, or was given the connector since. */
-  readonly owner: Omit<Caller, 'stamp'>;
-  /**
-   * The owner together with a stamp that identifies their login, if the login has one. To check the owner's rights, use `ownerIn`, and not
-   * this field.
-   */
+  readonly owner: Caller;
+  /** Where earlier releases stored the owner with its stamp. To check the owner's rights, use `ownerIn`, which reads both fields. */
   readonly stampedOwner?: Caller | undefined;
   readonly state: TargetState;
   /** The connector's first revision, which distinguishes it from an earlier one of this name. Absent in earlier releases, which means 0. */
@@ -56,10 +53,7 @@ export interface Definition {
   readonly unfenced: number;
   /** How often a restart was requested, by the task's number or by `connector`. */
   readonly restarts: Readonly<Record<string, number>>;
-  /**
-   * The latest signals (users' requests, such as for a snapshot) for a source. See `signals.ts`. Workers of earlier releases keep this
-   * field, but do not deliver the signals.
-   */
+  /** The latest signals (users' requests, such as for a snapshot) for a source. See `signals.ts`. */
   readonly signals?: readonly Signal[] | undefined;
   /** Identifies the change that wrote this, so that a writer whose answer was lost can recognize its own work. */
   readonly change?: string;

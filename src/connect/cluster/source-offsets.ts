@@ -2,8 +2,7 @@
  * The offsets of sources. As in Kafka Connect, a key is the JSON `[connector, partition]`, and a value is the offset as JSON. The members
  * of the partition are sorted by name. All offsets of a connector are in one partition of the topic, which its name decides.
  * There, the key `{"losses":connector,"task":number}` has a task's `TaskLosses` as JSON, and the key `{"signals":connector}` has
- * `{"taken":id}` for the last signal that was taken. Earlier releases pass over both. Partition 0 also has the notices of resyncs
- * (src/contracts/connect-sweeps.ts).
+ * `{"taken":id}` for the last signal that was taken. Partition 0 also has the notices of resyncs (src/contracts/connect-sweeps.ts).
  */
 
 import { readStable } from '../../admin/committed-records.ts';

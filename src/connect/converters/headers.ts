@@ -3,7 +3,6 @@
  * is written back as the same text, so a header that passes through never changes.
  */
 
-import { toBase64 } from '../../base/base64.ts';
 import { isDate, isMap } from '../../base/realms.ts';
 import { MAX_DEPTH } from '../../schema/types.ts';
 import { Decimal } from '../../values/decimal.ts';
@@ -51,7 +50,7 @@ export const headerConverter = defineConverter({
 export function headerContent(schema: Schema | undefined, value: Value): string | Uint8Array | null {
   if (value === null || typeof value === 'string' || (value instanceof Uint8Array && schema?.name === RAW.name)) return value;
   try {
-    return value instanceof Uint8Array ? toBase64(value) : formatNested(schema, value, 0);
+    return value instanceof Uint8Array ? value.toBase64() : formatNested(schema, value, 0);
   } catch (error) {
     throw dataError(error);
   }
@@ -59,7 +58,7 @@ export function headerContent(schema: Schema | undefined, value: Value): string 
 
 function formatNested(schema: Schema | undefined, value: Value, depth: number): string {
   if (typeof value === 'string') return `"${value.replace(/["\\]/g, '\\$&')}"`;
-  if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
+  if (value instanceof Uint8Array) return `"${value.toBase64()}"`;
   if (isDate(value)) return timeText(instantOf('timestamp', value.getTime()));
   if (value !== null && isTemporal(schema)) return timeText(instantOf(kindOf(schema), value));
   if (depth >= MAX_DEPTH) throw tooDeep();

@@ -1,6 +1,5 @@
 /** The text that Java's `toString` gives for Connect's data. */
 
-import { toBase64 } from '../../base/base64.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
 import { isDate, isMap } from '../../base/realms.ts';
 import { decimalText, doubleText, floatText } from '../../java/numbers.ts';
@@ -30,7 +29,7 @@ function textOf(schema: Schema | undefined, value: Value, depth: number): string
   if (typeof value !== 'object' || value === null) return String(value ?? null);
   if (value instanceof JsonNumber) return value.text;
   if (value instanceof Decimal) return decimalText(value);
-  if (value instanceof Uint8Array) return toBase64(value);
+  if (value instanceof Uint8Array) return value.toBase64();
   if (isDate(value)) return dateText(instantOf('timestamp', value.getTime()));
   if (depth >= MAX_DEPTH) throw tooDeep();
   const inner = (each: Schema | undefined, item: Value) => textOf(each, item, depth + 1);

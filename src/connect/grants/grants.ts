@@ -210,8 +210,7 @@ export class Grants {
   async #scanAll(signal: AbortSignal): Promise<void> {
     const scans = this.#unchecked().map(([connector, definition]) => {
       const key = `${definition.revision} ${connector}`;
-      const scan = this.#scans.get(key) ?? this.#scan(connector, definition);
-      this.#scans.set(key, scan);
+      const scan = this.#scans.getOrInsertComputed(key, () => this.#scan(connector, definition));
       return scan.catch((error: unknown) => {
         this.#scans.delete(key);
         throw error;

@@ -25,8 +25,8 @@ export interface StoredUse extends Use {
 /** The secrets, paths and cloud identities that a connector was permitted to use, as stored in its definition. */
 export interface StoredUses {
   /**
-   * A hash of the owner and the configuration that the list was made for. A worker of an earlier release copies the list unchanged when it
-   * changes the configuration, and the hash then shows that the list is stale.
+   * A hash of the owner and the configuration that the list was made for. It shows that a list is stale if an earlier release changed the
+   * configuration and kept the list.
    */
   readonly fingerprint: string;
   readonly all: readonly StoredUse[];

@@ -2,6 +2,7 @@
 import { sentenceOf } from '../../base/errors.ts';
 import type { PrefixedText } from '../../base/packed-records.ts';
 import type { RecordToSend, Record as StoredRecord } from '../../client/index.ts';
+import { JSON_NULLS_HEADER } from '../../contracts/json-nulls.ts';
 import { COLUMNS_HEADER } from '../../contracts/sql-state.ts';
 import { utf8Bytes } from '../../values/primitives.ts';
 import { ConnectorError, DataError, isOutage } from '../api/errors.ts';
@@ -295,7 +296,8 @@ export class Pipeline {
     const viewRows = this.#viewRows;
     const columns = viewRows && stored.headers.findLast(({ key }) => key === COLUMNS_HEADER)?.value;
     if (!viewRows || !columns || record.valueSchema !== undefined || !isStruct(record.value)) return this.#withDecimals(record, stored);
-    const { schema, value } = viewRows.read(columns, record.value);
+    const jsonNulls = stored.headers.findLast(({ key }) => key === JSON_NULLS_HEADER)?.value;
+    const { schema, value } = viewRows.read(columns, record.value, jsonNulls);
     return { ...record, valueSchema: schema, value };
   }
 
@@ -324,7 +326,7 @@ function isDecimalsHeader({ key }: { readonly key: string }): boolean {
 }
 
 function isTypesHeader({ key }: { readonly key: string }): boolean {
-  return key === DECIMALS_HEADER || key === COLUMNS_HEADER;
+  return key === DECIMALS_HEADER || key === COLUMNS_HEADER || key === JSON_NULLS_HEADER;
 }
 
 /** Leaves out the headers that name types, which belong to the worker. */

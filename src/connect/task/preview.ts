@@ -2,7 +2,6 @@
 
 import { Rights } from '../../admin/rights.ts';
 import { must } from '../../base/assert.ts';
-import { toBase64 } from '../../base/base64.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
@@ -321,7 +320,7 @@ function readable(this: Readonly<Record<string, unknown>>, name: string, convert
   const value = this[name];
   if (typeof value === 'bigint' || value instanceof Decimal) return new JsonNumber(String(value)).toJSON();
   if (typeof value === 'number' && !Number.isFinite(value)) return String(value);
-  if (value instanceof Uint8Array) return toBase64(value);
+  if (value instanceof Uint8Array) return value.toBase64();
   if (value instanceof Map) return [...value.keys()].every((key) => typeof key === 'string') ? Object.fromEntries(value) : [...value];
   return converted;
 }

@@ -1,6 +1,5 @@
 /** Cast: changes the type of fields, or of a whole key or value. A value that the new type cannot hold fails its record. */
 
-import { toBase64 } from '../../base/base64.ts';
 import { quoted } from '../../base/format-value.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
 import { isDate } from '../../base/realms.ts';
@@ -112,7 +111,7 @@ function textOf(data: Data, subject: () => string): string | undefined {
   if (typeof value === 'number' && isFloating(data)) return schema?.type === 'float' ? floatText(value) : doubleText(value);
   if (typeof value !== 'object') return String(value);
   if (value instanceof JsonNumber) return value.text;
-  return value instanceof Decimal ? decimalText(value) : value instanceof Uint8Array ? toBase64(value) : undefined;
+  return value instanceof Decimal ? decimalText(value) : value instanceof Uint8Array ? value.toBase64() : undefined;
 }
 
 /** Returns undefined unless the target type holds the value. */

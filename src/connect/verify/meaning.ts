@@ -2,7 +2,6 @@
  * Reduces a value to its meaning, so that a record's value and a copy's value are equal exactly if they say the same. For example, the
  * decimal 1.50 means the same as the text `1.5` in a numeric column, and a JSON document does not depend on its white space.
  */
-import { hex } from '../../base/bytes.ts';
 import { type JsonNode, JsonNumber, parseTree } from '../../base/json/tree.ts';
 import { Decimal } from '../../values/decimal.ts';
 import { utf8Bytes } from '../../values/primitives.ts';
@@ -82,7 +81,7 @@ export function createValueCheck(type: ComparedType, schema: Schema): (value: Va
 
 /** Returns a meaning as text that no other meaning of the same type has. */
 export function spell(meaning: Meaning): string {
-  return meaning instanceof Uint8Array ? `0x${hex(meaning)}` : String(meaning);
+  return meaning instanceof Uint8Array ? `0x${meaning.toHex()}` : String(meaning);
 }
 
 /** Rewrites the result of {@link spell} for people. */
@@ -121,7 +120,7 @@ function createTypedReader(
     case 'bits':
       return bitsOf;
     case 'uuid':
-      return (value) => (value instanceof Uint8Array ? hex(value) : textOf(value, schema).replaceAll('-', '').toLowerCase());
+      return (value) => (value instanceof Uint8Array ? value.toHex() : textOf(value, schema).replaceAll('-', '').toLowerCase());
     case 'json':
       return (value) => jsonMeaning(typeof value === 'string' ? value : plainJson(schema, value));
     case 'list': {
@@ -186,7 +185,7 @@ function decodeText(bytes: Uint8Array): string {
   try {
     return UTF8.decode(bytes);
   } catch {
-    return `\\x${hex(bytes)}`;
+    return `\\x${bytes.toHex()}`;
   }
 }
 

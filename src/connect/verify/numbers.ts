@@ -1,5 +1,4 @@
 /** The meaning of a number, whether it comes as an integer, a decimal, a float, a boolean or text. */
-import { hex } from '../../base/bytes.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
 import { Decimal } from '../../values/decimal.ts';
 import type { Schema, Struct, Value } from '../api/record.ts';
@@ -65,7 +64,7 @@ export function bitsOf(value: Value): string | undefined {
 }
 
 function littleEndian(bytes: Uint8Array): bigint {
-  return BigInt(`0x0${hex(Uint8Array.from(bytes).reverse())}`);
+  return BigInt(`0x0${Uint8Array.from(bytes).reverse().toHex()}`);
 }
 
 function decimalNumber(decimal: Decimal): number | string | undefined {

@@ -36,15 +36,9 @@ function prose(text: string) {
 }
 
 function operationItem(operation: PlacedOperation) {
-  const { operationId, path, summary, deprecated } = operation;
+  const { operationId, path, summary } = operation;
   const link = h('a', { class: 'mono', href: href(['api', operationId]) }, path);
-  return h(
-    'li',
-    { key: operationId },
-    methodBadge(operation),
-    link,
-    h('span', { class: 'muted' }, deprecated ? `${summary} (deprecated)` : summary),
-  );
+  return h('li', { key: operationId }, methodBadge(operation), link, h('span', { class: 'muted' }, summary));
 }
 
 function operationCards(document: OpenApiDocument, search: string) {

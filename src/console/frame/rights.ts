@@ -24,8 +24,8 @@ async function ask([action, name]: Right): Promise<boolean> {
 }
 
 /**
- * Sends a batch of permission checks to the broker. If the call fails, as it does on an older broker, no answers are returned. The caller
- * treats a missing answer as allowed, so nothing is hidden.
+ * Sends a batch of permission checks to the broker. If the call fails, no answers are returned. The caller treats a missing answer as
+ * allowed, so nothing is hidden.
  */
 async function send(questions: readonly RightsQuestion[]): Promise<readonly boolean[]> {
   batch = undefined;

@@ -33,7 +33,7 @@ export async function checkLogin(): Promise<void> {
 }
 
 export function base64(text: string): string {
-  return btoa(Array.from(new TextEncoder().encode(text), (byte) => String.fromCharCode(byte)).join(''));
+  return new TextEncoder().encode(text).toBase64();
 }
 
 /** Logs in with this value of the Authorization header. Throws ApiError. */

@@ -87,11 +87,16 @@ export function Choice({ label, value, onChange, options }: Omit<FieldProps, 'hi
 }
 
 /** A file picker that calls `onChange` with the selected file. */
-export function FileField(props: { readonly label: string; readonly accept?: string; readonly onChange: (file: File) => void }) {
+export function FileField(props: {
+  readonly label: string;
+  readonly hint?: string | undefined;
+  readonly accept?: string;
+  readonly onChange: (file: File) => void;
+}) {
   const id = useId();
   const onChange = (event: Event) => {
     const file = (event.currentTarget as HTMLInputElement).files?.[0];
     if (file !== undefined) props.onChange(file);
   };
-  return field(id, props.label, undefined, h('input', { id, type: 'file', accept: props.accept, onChange }));
+  return field(id, props.label, props.hint, h('input', { id, type: 'file', accept: props.accept, onChange }));
 }

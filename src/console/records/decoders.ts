@@ -4,10 +4,10 @@ import { useState } from 'preact/hooks';
 import type { GivenSchema } from '../../http/api/records/shapes.ts';
 import { api, path } from '../frame/api.ts';
 import { ActionDialog } from '../parts/action.ts';
-import { Choice, FileField, TextField } from '../parts/fields.ts';
+import { Choice, TextField } from '../parts/fields.ts';
 import { cleanSchemaText, guessType } from '../schemas/schema-text.ts';
 import { hasTexts, storedList } from '../topics/choices.ts';
-import { textOfFile } from './file-text.ts';
+import { TextFileField } from './file-text.ts';
 import { isNumberFormat } from './number-formats.ts';
 import { type PartName, partNames } from './record.ts';
 
@@ -78,7 +78,7 @@ export function ChooseDecoder({ topic }: { readonly topic: string }) {
     h(
       'div',
       { class: 'fields' },
-      h(FileField, { label: 'From a file', onChange: (file) => textOfFile(file).then(setSchema) }),
+      h(TextFileField, { label: 'From a file', onText: setSchema }),
       guessType(schema) === 'PROTOBUF' &&
         h(TextField, { label: 'Message', placeholder: 'The first', value: message, onChange: (name) => change({ message: name.trim() }) }),
     ),

@@ -1,5 +1,4 @@
 /** A record that is being written or edited, and the request that produces it. */
-import { toBase64 } from '../../base/base64.ts';
 import { fromHex, toHex } from '../../base/hex-text.ts';
 import { compact, indented, jsonProblem, objectOf } from '../../base/json/text.ts';
 import type { GivenSchema } from '../../http/api/records/shapes.ts';
@@ -112,7 +111,7 @@ function encodePart(name: PartName, draft: PartDraft): EncodedPart {
   const { format, text, original, decoder } = draft;
   const bytes = (base64: string | null | undefined) => ({ members: { [`${name}Base64`]: JSON.stringify(base64 ?? null) } });
   if (isUnchanged(draft)) return bytes(original?.part.base64);
-  if (format === 'hex') return bytes(toBase64(fromHex(text) ?? new Uint8Array()));
+  if (format === 'hex') return bytes((fromHex(text) ?? new Uint8Array()).toBase64());
   if (format === 'none') return { members: { [name]: 'null' } };
   if (isNumberFormat(format))
     return { members: { [name]: numberJson(format, text) ?? '', [`${name}Format`]: `"${format}"` }, isNumber: true };
@@ -153,7 +152,7 @@ export function produceCommand(draft: Draft): Command | undefined {
   const [key, value] = partNames.map((name) => encodePart(name, draft[name])) as [EncodedPart, EncodedPart];
   const inBase64 = ({ key, value, format }: Header) => ({
     key,
-    value: format || value === null ? value : toBase64(new TextEncoder().encode(value)),
+    value: format || value === null ? value : new TextEncoder().encode(value).toBase64(),
   });
   const headers = draft.headers.some(({ format }) => format)
     ? { headersBase64: JSON.stringify(draft.headers.map(inBase64)) }

@@ -78,7 +78,7 @@ export function withRecord<Shown>(json: string): WithRecord<Shown> {
 
 /** Decodes base64, up to the first `most` bytes. */
 export function bytesOf(base64: string, most = base64.length): Uint8Array {
-  return Uint8Array.from(atob(base64.slice(0, 4 * Math.ceil(most / 3))).slice(0, most), (character) => character.charCodeAt(0));
+  return Uint8Array.fromBase64(base64.slice(0, 4 * Math.ceil(most / 3))).subarray(0, most);
 }
 
 export function byteLengthOf(base64: string): number {

@@ -11,7 +11,7 @@ import { plural } from '../parts/format.ts';
 import { Notice } from '../parts/states.ts';
 import { fetchTopicSchemas, type Version } from '../schemas/registry.ts';
 import { CSV, type FileKind, JSON_LIST, kindOf, LINES, RAW } from './file-kind.ts';
-import { inUtf8, textOfFile } from './file-text.ts';
+import { inUtf8 } from './file-text.ts';
 import { isNumberFormat, numberFormats } from './number-formats.ts';
 
 const SAMPLE_BYTES = 2 * 1024 * 1024;
@@ -126,7 +126,9 @@ export function UploadFile({ topic }: { readonly topic: string }) {
     setPicked({ file: next });
     setChosen(({ type: _type, items: _items, ...kept }) => kept);
     // Ignore a read error here, because the same error is reported when the file is sent.
-    const start = await textOfFile(next.slice(0, SAMPLE_BYTES)).catch(() => '');
+    const start = await inUtf8(next.slice(0, SAMPLE_BYTES))
+      .then((sample) => sample.text())
+      .catch(() => '');
     if (latest.current === next) setPicked({ file: next, kind: kindOf(next.name, start) });
   };
   const run = async () => {

@@ -6,9 +6,9 @@ import { href, navigate } from '../frame/address.ts';
 import { afterTyping, type Loading, useLoad } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { Dialog } from '../parts/dialog.ts';
-import { FileField, SelectField, TextField } from '../parts/fields.ts';
+import { SelectField, TextField } from '../parts/fields.ts';
 import { Failure, loaded, Notice } from '../parts/states.ts';
-import { textOfFile } from '../records/file-text.ts';
+import { TextFileField } from '../records/file-text.ts';
 import { Diff } from './diff.ts';
 import { check, type Difference, getVersion, register, unlessMissing, type Verdict, type Version } from './registry.ts';
 import {
@@ -81,7 +81,7 @@ function RegisterForm({ given, latest }: { readonly given: string | undefined; r
       'div',
       { class: 'fields' },
       h(SelectField, { label: 'Type', value: schemaType, onChange: (type) => setType(type as SchemaType), options: typeNames }),
-      h(FileField, { label: 'From a file', onChange: (file) => textOfFile(file).then(onText) }),
+      h(TextFileField, { label: 'From a file', onText }),
     ),
     h(TextField, {
       label: 'References',

@@ -2,7 +2,7 @@
  * Runs the balancer on the active controller. Each review is one pass over the cluster that plans the next replica moves, which are then
  * committed.
  */
-import type { BalancerMode, BalancerReport, BlockedMoves } from '../../base/balancer-status.ts';
+import { type BalancerMode, type BalancerReport, type BlockedMoves, DEFAULT_BALANCER_MODE } from '../../base/balancer-status.ts';
 import { runInSlices } from '../../base/effort.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import type { BrokerId } from '../../base/ids.ts';
@@ -51,14 +51,6 @@ export interface BalancerOptions {
 }
 
 /**
- * Returns the balancer mode in effect. The default is `repair` for a cluster that an earlier release formed, so that an upgrade does not
- * start to rebalance it.
- */
-export function balancerModeOf(configured: BalancerMode | undefined, { formedAtLevel }: MetadataImage): BalancerMode {
-  return configured ?? (formedAtLevel === undefined ? 'repair' : 'full');
-}
-
-/**
  * The balancer of one term of the controller. It is either idle or has one review in progress. A review starts on a tick if anything that
  * it depends on has changed since the previous one, so an idle cluster writes nothing and sends no request.
  *
@@ -93,7 +85,7 @@ export class Balancer {
   /** Returns the outcome of the last review. */
   report(image: MetadataImage): BalancerReport {
     const { balancerMode } = this.#options.settings;
-    const mode = balancerModeOf(balancerMode, image);
+    const mode = balancerMode ?? DEFAULT_BALANCER_MODE;
     const isDefaultMode = balancerMode === undefined;
     const last = this.#report ?? { blocked: [], pinnedPartitions: 0, brokers: [] };
     // Reports "waiting" instead of "balanced" if a broker or the mode has changed since the review, because its result may be outdated.
@@ -118,7 +110,7 @@ export class Balancer {
 
     const { replaceAfterMs, balancerSettleMs } = settings;
     const gone = goneBrokers(image, (brokerId) => replaceAfterMs > 0 && sessions.awayForMs(brokerId) >= replaceAfterMs);
-    const mode = balancerModeOf(settings.balancerMode, image);
+    const mode = settings.balancerMode ?? DEFAULT_BALANCER_MODE;
     const areBrokersSettled = nowMs - this.#brokersChangedMs >= balancerSettleMs;
     const areRequestsSettled = nowMs - this.#requestedMs >= balancerSettleMs;
     const conditions = JSON.stringify([mode, areBrokersSettled, areRequestsSettled, [...gone]]);
@@ -149,7 +141,7 @@ export class Balancer {
     const pauseMs = this.#lastReview.slices * PAUSE_PER_SLICE_MS;
     const before = this.#reviewed;
     const hasChanged = before?.image.topics !== image.topics || before.image.brokers !== image.brokers;
-    if (hasChanged || before.image.featureLevel !== image.featureLevel || before.conditions !== conditions) return idleMs >= pauseMs;
+    if (hasChanged || before.conditions !== conditions) return idleMs >= pauseMs;
     const hasNewUsage = before.usageVersion !== this.#options.reports.version;
     return hasNewUsage && idleMs >= USAGE_REVIEW_INTERVAL_MS + USAGE_PAUSE_FACTOR * pauseMs;
   }

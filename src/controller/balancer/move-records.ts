@@ -1,7 +1,6 @@
 /** Turns the balancer's decisions into metadata records. The functions run on the active controller, against the newest metadata image. */
 import { must } from '../../base/assert.ts';
 import type { BrokerId } from '../../base/ids.ts';
-import { BALANCER_LEVEL } from '../../metadata/feature-levels.ts';
 import { type MetadataImage, namedReplicas, type ReplicaAssignment } from '../../metadata/image.ts';
 import { sameReplicas } from '../../metadata/partition-replicas.ts';
 import type { MetadataRecord } from '../../metadata/records.ts';
@@ -72,7 +71,7 @@ function moveRecords(image: MetadataImage, { topic, partition }: PartitionOfTopi
   };
   const { topicId } = topic;
   const records: MetadataRecord[] = [targetRecord(topic, partition, move.target.map(replicaOn))];
-  if (image.featureLevel < BALANCER_LEVEL || move.reason === undefined) return records;
+  if (move.reason === undefined) return records;
   records.push({ type: 'moveReason', topicId, partition: partition.partition, reason: move.reason });
   // Unpin a partition that moves to another broker, because the placement that the operator pinned no longer exists. If the pin stayed, the
   // balancer could never correct a replacement that left the replicas in fewer racks or machines.

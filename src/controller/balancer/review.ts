@@ -5,7 +5,6 @@
 import type { BalancerMode, BalancerReport, BalancerState, BlockedMoves } from '../../base/balancer-status.ts';
 import type { Sliced } from '../../base/effort.ts';
 import type { BrokerId } from '../../base/ids.ts';
-import { BALANCER_LEVEL, MOVING_REPLICAS_LEVEL } from '../../metadata/feature-levels.ts';
 import { isRetiring, type MetadataImage } from '../../metadata/image.ts';
 import { Obstacles } from '../planner/obstacles.ts';
 import { type NextMovesOptions, planNextMoves } from '../planner/plans.ts';
@@ -58,8 +57,11 @@ export function* reviewCluster(options: ReviewOptions): Sliced<Review> {
   const { counts, overflowing, escalated } = survey;
   const scope = chooseScope(options, survey);
   const limits = { maxRepairs: REPAIRS_AT_A_TIME - counts.repairing, maxMoves: MOVES_AT_A_TIME - counts.copying };
-  const partitions = image.featureLevel < MOVING_REPLICAS_LEVEL ? [] : survey.partitions;
-  const plan = yield* planNextMoves(survey.brokers, partitions, obstacles, { upTo: scope.upTo, ...limits, isEvening: options.isEvening });
+  const plan = yield* planNextMoves(survey.brokers, survey.partitions, obstacles, {
+    upTo: scope.upTo,
+    ...limits,
+    isEvening: options.isEvening,
+  });
 
   const blocked = obstacles.summarize();
   const waitingFor = waitingReason(survey, obstacles, scope);
@@ -95,9 +97,6 @@ function chooseScope({ image, mode, gone, areBrokersSettled, areRequestsSettled 
   const down = staying.find(({ fenced }) => fenced);
   const downBroker = down && `broker ${down.brokerId} to return`;
   if (mode === 'off') return { upTo: 'restore', waitingFor: downBroker };
-  // Below this feature level, the metadata does not record which placements an operator chose. So only restore replicas, and leave every
-  // placement as it is.
-  if (image.featureLevel < BALANCER_LEVEL) return { upTo: 'restore', waitingFor: `feature level ${BALANCER_LEVEL}` };
   if (!areBrokersSettled) return { upTo: 'restore', waitingFor: 'the brokers to settle after a start or a stop' };
   if (mode === 'repair' || down !== undefined) return { upTo: 'protect', waitingFor: downBroker };
   const drained = staying.find(({ state }) => state === 'draining');

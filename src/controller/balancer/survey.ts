@@ -6,7 +6,6 @@ import type { BrokerId } from '../../base/ids.ts';
 import { isInternal } from '../../base/internal-topics.ts';
 import { leaderRacksOf } from '../../base/leader-racks.ts';
 import { isBackgroundMove, type MoveReason } from '../../base/move-reasons.ts';
-import { OPERATIONS_LEVEL } from '../../metadata/feature-levels.ts';
 import {
   acceptsReplicas,
   type BrokerRegistration,
@@ -19,7 +18,7 @@ import {
 import type { Obstacles } from '../planner/obstacles.ts';
 import { REPAIR_FILL_LIMIT, roomOn } from '../planner/rules.ts';
 import type { PlannerBroker, PlannerPartition, Repair } from '../planner/types.ts';
-import { addedReplicas, isLost, moveReasonOf, wantedReplicas } from '../reassignment.ts';
+import { addedReplicas, isLost, wantedReplicas } from '../reassignment.ts';
 import { hasHealthyMajority, isHealthy } from '../replica-health.ts';
 import { measureBrokers } from './capacity.ts';
 import type { UsageReports } from './usage-reports.ts';
@@ -178,7 +177,7 @@ function findRepair(options: SurveyOptions, topic: TopicImage, partition: Partit
   const unavailable = brokersWith('await');
   const hasLostReplica = rebuild.length + replace.length + unavailable.length > 0;
   // Adds the replicas that the partition still lacks (`owedReplicas`) only when no repair or move is outstanding.
-  let add = hasLostReplica || partition.target !== undefined || image.featureLevel < OPERATIONS_LEVEL ? 0 : partition.owedReplicas;
+  let add = hasLostReplica || partition.target !== undefined ? 0 : partition.owedReplicas;
 
   if (!hasHealthyMajority(image, partition)) {
     obstacles.add(name, hasLostReplica || retire.length === 0 ? 'lost-replica' : 'decommission', 'no-majority');
@@ -231,7 +230,7 @@ function countMove(counts: SurveyCounts, image: MetadataImage, partition: Partit
   counts.moving++;
   if (!hasHealthyMajority(image, partition) || !added.every((replica) => isHealthy(image, partition, replica))) return;
   counts.copying++;
-  const reason = moveReasonOf(image, partition);
+  const reason = partition.target?.reason;
   const changesBrokers = added.some(({ brokerId }) => !partition.replicas.some((voter) => voter.brokerId === brokerId));
   if (reason === undefined) counts.requested++;
   else if (changesBrokers && (reason === 'lost-replica' || reason === 'decommission')) counts.repairing++;

@@ -31,8 +31,7 @@ export class MovableReplicas {
    */
   *between(from: LayoutBroker, to: LayoutBroker, maxBytes = Number.POSITIVE_INFINITY): Sliced<LayoutPartition[]> {
     const layout = this.#layout;
-    const closedRacks = this.#closedRacks.get(from) ?? new Set();
-    this.#closedRacks.set(from, closedRacks);
+    const closedRacks = this.#closedRacks.getOrInsertComputed(from, () => new Set());
     const movable: LayoutPartition[] = [];
     if (closedRacks.has(to.rack) || !fits(to, 0, BALANCE_FILL_LIMIT)) return movable;
     let isRackOpen = false;

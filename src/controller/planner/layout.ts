@@ -235,9 +235,7 @@ export class SharedDisks {
   stateOf(usage: DiskUsage | undefined): DiskState | undefined {
     if (usage === undefined) return undefined;
     const { diskId, capacityBytes, usedBytes, freeBytes } = usage;
-    const disk = this.#byId.get(diskId) ?? { capacityBytes, usedBytes, freeBytes };
-    this.#byId.set(diskId, disk);
-    return disk;
+    return this.#byId.getOrInsertComputed(diskId, () => ({ capacityBytes, usedBytes, freeBytes }));
   }
 }
 

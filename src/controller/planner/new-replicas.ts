@@ -116,8 +116,7 @@ function buildCandidates(brokers: readonly PlacementBroker[]): Candidate[] {
     const onMachine: BrokerGroup = { brokers: [], load: 0 };
     for (const broker of siblings) {
       const { rack, machine } = domainsOf(broker);
-      const inRack = racks.get(rack) ?? { brokers: [], load: 0 };
-      racks.set(rack, inRack);
+      const inRack = racks.getOrInsertComputed(rack, () => ({ brokers: [], load: 0 }));
       const candidate: Candidate = {
         brokerId: broker.brokerId,
         rack,

@@ -43,9 +43,7 @@ function* repairsByRank(layout: Layout): Sliced<[LayoutPartition, Repair][]> {
     const { repair } = partition.input;
     if (layout.effort.spend(repair === undefined ? 1 : CANDIDATE_EFFORT)) yield;
     if (repair === undefined) continue;
-    const group = byRank.get(repair.rank) ?? [];
-    group.push([partition, repair]);
-    byRank.set(repair.rank, group);
+    byRank.getOrInsert(repair.rank, []).push([partition, repair]);
   }
   const groups = [...byRank].sort(([a], [b]) => a - b);
   return groups.flatMap(([, group]) => group);

@@ -143,8 +143,6 @@ export class GroupActivities {
   }
 
   #historyOf(groupId: string): GroupHistory {
-    const history = this.#histories.get(groupId) ?? new GroupHistory();
-    this.#histories.set(groupId, history);
-    return history;
+    return this.#histories.getOrInsertComputed(groupId, () => new GroupHistory());
   }
 }

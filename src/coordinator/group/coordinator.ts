@@ -9,7 +9,6 @@ import { type ErrorCode, FlotillaError, messageOf } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import { slicesOf } from '../../base/slices.ts';
-import { WORKERS_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataDelta, MetadataView } from '../../metadata/image.ts';
 import { mirroredUntilMs } from '../../metadata/links.ts';
 import type { ReplicaOwner } from '../../raft/types.ts';
@@ -18,7 +17,7 @@ import { MAX_OPERATION_BYTES, StateMachineRuntime } from '../../rsm/runtime.ts';
 import type { Operation, StateMachineReplica } from '../../rsm/types.ts';
 import type { OpenTransaction, Participant } from '../transaction/participant.ts';
 import { GroupActivities } from './activity.ts';
-import { type Assignment, type AssignmentData, CLIENT_ASSIGNOR, TASKS_ASSIGNOR } from './assignors/assignment.ts';
+import { type Assignment, type AssignmentData, CLIENT_ASSIGNOR } from './assignors/assignment.ts';
 import { assignWith } from './assignors/assignors.ts';
 import { ClientAssignments } from './assignors/client-assignment.ts';
 import { ClassicAdapter } from './classic/adapter.ts';
@@ -274,7 +273,6 @@ export class GroupCoordinator implements Participant {
         'FENCED_MEMBER_EPOCH',
         `Member ${member.memberId} was evicted from group ${groupId}. Drop all partitions and join again.`,
       );
-    if (member.subscription.assignor === TASKS_ASSIGNOR) this.#checkDataLevel(groupId, 'A group that shares tasks');
     const isConnected = (memberId: string) => this.isConnected(groupId, memberId);
     const input = { isConnected, maxMembers: this.#options.maxMembers() };
     const metadata = this.#options.metadata.image;
@@ -333,12 +331,8 @@ export class GroupCoordinator implements Participant {
     await this.#decide(groupId, (image) => releaseRecords(image, groupId, memberId, released));
   }
 
-  /**
-   * Accepts the assignment that a member has computed. `data` lists only the members that have assignment data.
-   * @throws UNSUPPORTED_VERSION
-   */
+  /** Accepts the assignment that a member has computed. `data` lists only the members that have assignment data. */
   computed(groupId: string, memberId: string, groupEpoch: number, assignment: Assignment, data: AssignmentData = new Map()): void {
-    if (data.size > 0) this.#checkDataLevel(groupId, 'An assignor that returns data');
     this.#clientAssignments.handleResponse(groupId, memberId, groupEpoch, assignment, data);
   }
 
@@ -556,22 +550,6 @@ export class GroupCoordinator implements Participant {
     if (!sharesTasks(group)) return connected.filter((memberId) => members.get(memberId)?.subscription.assignor === CLIENT_ASSIGNOR);
     const heardMs = (memberId: string) => this.#sessionOf(groupId, memberId)?.lastHeartbeatMs ?? 0;
     return connected.sort((a, b) => heardMs(b) - heardMs(a));
-  }
-
-  /**
-   * Throws UNSUPPORTED_VERSION unless the cluster supports assignment data. This broker's metadata may be behind, so a group that already
-   * uses the feature also counts as proof.
-   */
-  #checkDataLevel(groupId: string, what: string): void {
-    const { featureLevel } = this.#options.metadata.image;
-    if (featureLevel >= WORKERS_LEVEL) return;
-    const group = this.#runtime.newest.groups.get(groupId);
-    if (group && (sharesTasks(group) || [...group.members.values()].some(({ assignmentData }) => assignmentData))) return;
-    const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
-    throw new FlotillaError(
-      'UNSUPPORTED_VERSION',
-      `${what} needs feature level ${WORKERS_LEVEL}, but the cluster is at ${featureLevel}. ${advice}`,
-    );
   }
 
   async #decide(groupId: string, decide: (image: GroupsImage) => GroupRecord[]): Promise<void> {

@@ -76,11 +76,10 @@ export class MarkerWriter {
    * check again.
    */
   wait(transactionalId: string): Promise<void> {
-    let wait = this.#waits.get(transactionalId);
-    if (wait === undefined) {
-      wait = { ...Promise.withResolvers<void>(), timer: this.#scheduler.after(WAIT_SLICE_MS, () => this.#wake(transactionalId)) };
-      this.#waits.set(transactionalId, wait);
-    }
+    const wait = this.#waits.getOrInsertComputed(transactionalId, () => ({
+      ...Promise.withResolvers<void>(),
+      timer: this.#scheduler.after(WAIT_SLICE_MS, () => this.#wake(transactionalId)),
+    }));
     return wait.promise;
   }
 

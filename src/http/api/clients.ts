@@ -3,8 +3,6 @@ import type { Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { DRAIN_MS } from '../../broker/access/brokers/on-behalf.ts';
 import type { Caller } from '../../broker/access/caller.ts';
-import { isSecured } from '../../broker/config/security.ts';
-import { checkSchemasLevel } from '../../broker/coordinators/schemas/level.ts';
 import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
 import { Client } from '../../client/index.ts';
 import { MAX_INSPECTED_BYTES } from '../../record/cleaning.ts';
@@ -38,7 +36,7 @@ export class Clients {
     });
   }
 
-  /** Leases the caller's client, and opens it if needed. @throws BROKER_NOT_AVAILABLE, THROTTLING_QUOTA_EXCEEDED, UNSUPPORTED_VERSION */
+  /** Leases the caller's client, and opens it if needed. @throws BROKER_NOT_AVAILABLE, THROTTLING_QUOTA_EXCEEDED */
   async lease(caller: Caller): Promise<Lease> {
     const { principal, byDelegationToken, claim, host, listener, clientId } = caller;
     const key = JSON.stringify([principal, byDelegationToken, claimKey(claim), host, listener, clientId]);
@@ -57,10 +55,8 @@ export class Clients {
 
   #open(caller: Caller): PooledClient {
     const { broker, callerChannels, cryptography, stopping } = this.#served;
-    const { environment, compression, crc32c, config, metadata } = broker;
+    const { environment, compression, crc32c } = broker;
     if (stopping.aborted) throw new FlotillaError('BROKER_NOT_AVAILABLE', 'This broker is stopping. Ask another one.');
-    // Require the feature level: an older broker would treat a call on behalf of a user as a broker's own, which has every permission.
-    if (isSecured(config.security)) checkSchemasLevel(metadata.image, 'On a cluster with security, the REST API');
     if (this.#entries.size >= MAX_CLIENTS) this.#evictUnused();
     const { bootstrap, connect } = callerChannels.of(caller);
     const platform = {

@@ -47,8 +47,6 @@ interface EndpointDeclaration<Input extends v.ObjectEntries> {
   readonly tag: string;
   readonly summary: string;
   readonly description?: string;
-  /** Set if the endpoint is deprecated: the id of the one to use. */
-  readonly successor?: string;
   /**
    * A shape for each path and query parameter. Numbers and booleans are first converted from text, and an array accepts a repeated
    * parameter. Under `/api`, undeclared parameters are rejected.

@@ -22,7 +22,6 @@ export interface Operation {
   readonly tags: readonly string[];
   readonly summary: string;
   readonly description?: string | undefined;
-  readonly deprecated?: true;
   readonly parameters: readonly Parameter[];
   readonly requestBody?: { readonly required: boolean; readonly content: Contents };
   /** The responses by status. `default` describes all errors. */
@@ -118,7 +117,7 @@ function mergeOperations(first: Operation, second: Operation): Operation {
   return { ...socket, ...plain, description, parameters, responses: { ...socket.responses, ...plain.responses } };
 }
 
-function operationOf({ id, tag, summary, description, successor, path, input = {} }: Endpoint, convert: Convert): Operation {
+function operationOf({ id, tag, summary, description, path, input = {} }: Endpoint, convert: Convert): Operation {
   const parameters = Object.entries(input).map(([name, shape]): Parameter => {
     const { description, ...schema } = convert(shape);
     const place = path.includes(`{${name}}`) ? 'path' : 'query';
@@ -126,8 +125,7 @@ function operationOf({ id, tag, summary, description, successor, path, input = {
   });
   const schema = { $ref: `#/components/schemas/${path.startsWith('/api') ? 'Error' : 'ConfluentError'}` };
   const responses = { default: { description: 'An error.', content: { [JSON_TYPE]: { schema } } } };
-  const operation = { operationId: id, tags: [tag], summary, description, parameters, responses };
-  return successor === undefined ? operation : { ...operation, description: `Deprecated. Use \`${successor}\`.`, deprecated: true };
+  return { operationId: id, tags: [tag], summary, description, parameters, responses };
 }
 
 function httpOperation(declared: HttpEndpoint, convert: Convert): Operation {

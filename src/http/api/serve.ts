@@ -28,8 +28,7 @@ export async function serveApi(exchange: Exchange, context: RequestContext, head
   // Refuse a plain request to a WebSocket path only now, after the input was validated. A web page cannot see why its WebSocket was
   // refused, so it repeats the request as plain HTTP to get the error.
   if (endpoint.method === 'WEBSOCKET' && head === undefined) throw upgradeRequired();
-  const own = shared.get(served) ?? { clients: new Clients(served), broker: localBroker(served) };
-  shared.set(served, own);
+  const own = shared.getOrInsertComputed(served, () => ({ clients: new Clients(served), broker: localBroker(served) }));
   using lease = await own.clients.lease(caller);
   signal.throwIfAborted();
   using held = new HeldRecords(own.broker.readPool);

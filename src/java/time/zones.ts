@@ -65,7 +65,7 @@ function loadRegion(id: string): Zone | null {
     id,
     offsetAt: (ms) => zone.offsetAt(ms) / 1_000,
     nameAt(ms) {
-      nameAt ??= zoneNamer(id, 'long');
+      nameAt ??= zoneNamer(id);
       return nameAt(ms);
     },
   };

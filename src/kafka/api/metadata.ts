@@ -151,13 +151,9 @@ function partitionsView(partitions: readonly PartitionImage[], call: KafkaCall):
     });
   };
   if (partitions.length < MANY_PARTITIONS) return make();
-  const byBrokers = repeatedViews.get(partitions) ?? new WeakMap<MetadataImage['brokers'], Map<string, EncodedOnceArray<PartitionView>>>();
-  const byListener = byBrokers.get(brokers) ?? new Map<string, EncodedOnceArray<PartitionView>>();
-  const view = byListener.get(listener) ?? new EncodedOnceArray(make);
-  byListener.set(listener, view);
-  byBrokers.set(brokers, byListener);
-  repeatedViews.set(partitions, byBrokers);
-  return view;
+  const byBrokers = repeatedViews.getOrInsertComputed(partitions, () => new WeakMap());
+  const byListener = byBrokers.getOrInsertComputed(brokers, () => new Map());
+  return byListener.getOrInsertComputed(listener, () => new EncodedOnceArray(make));
 }
 
 /** The error code for an unreachable leader. */

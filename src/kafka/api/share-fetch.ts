@@ -176,11 +176,8 @@ function mergeResults(
   acknowledged: readonly AcknowledgeResult[],
 ): Iterable<FetchedPartition> {
   const all = new Map<string, FetchedPartition>();
-  const entryOf = ({ topicId, partition }: QueuePartition) => {
-    const entry = all.get(`${topicId}${partition}`) ?? { topicId, partition };
-    all.set(`${topicId}${partition}`, entry);
-    return entry;
-  };
+  const entryOf = ({ topicId, partition }: QueuePartition) =>
+    all.getOrInsertComputed(`${topicId}${partition}`, () => ({ topicId, partition }));
   for (const partition of named) entryOf(partition);
   for (const partition of fetched) entryOf(partition).delivery = partition.delivery;
   for (const result of acknowledged) entryOf(result).acknowledgeError ??= result.error;

@@ -1,4 +1,4 @@
-/** UpdateFeatures: raises the cluster's feature level. The levels of all other features are derived from that level. */
+/** UpdateFeatures: raises the cluster's feature level. All other features are always at their highest levels. */
 import { FlotillaError } from '../../base/errors.ts';
 import { operate } from '../../broker/operations/cluster/cluster.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
@@ -32,7 +32,7 @@ export const updateFeatures = defineApi({
   handle: async ({ timeoutMs, featureUpdates, validateOnly }, call) => {
     call.operations.broker.authorizer.check(call.caller, 'raise-feature-level');
     const raised = featureUpdates.find(({ feature }) => feature === CLUSTER_FEATURE);
-    for (const each of featureUpdates) check(each, raised?.maxVersionLevel ?? 0, call);
+    for (const each of featureUpdates) check(each, call);
     if (raised !== undefined) {
       const operation = { type: 'raiseFeatureLevel', level: raised.maxVersionLevel } as const;
       await operate(call.operations, { ...call, timeoutMs: Math.max(timeoutMs, 0) }, operation, { validateOnly });
@@ -42,16 +42,12 @@ export const updateFeatures = defineApi({
   refuse: ({ errorCode, errorMessage }) => ({ errorCode, errorMessage }),
 });
 
-/**
- * Checks that a feature exists and can be set to this level. `raisedTo` is the cluster level that the same request asks for.
- * @throws INVALID_UPDATE_VERSION
- */
-function check({ feature, maxVersionLevel: level }: Read<typeof update>, raisedTo: number, { operations }: KafkaCall): void {
+/** Checks that a feature exists and can be set to this level. @throws INVALID_UPDATE_VERSION */
+function check({ feature, maxVersionLevel: level }: Read<typeof update>, { operations }: KafkaCall): void {
   const known = featuresOf(operations.broker.metadata.image);
   const found = known.find(({ name }) => name === feature);
   const refuse = (why: string) => new FlotillaError('INVALID_UPDATE_VERSION', `${feature} cannot be set to level ${level}. ${why}`);
   if (found === undefined) throw refuse(`There is no such feature. The features are ${known.map(({ name }) => name).join(', ')}.`);
   if (level < found.now) throw refuse(`It is at ${found.now}, and cannot be lowered.`);
   if (level > found.highest) throw refuse(`This release supports it up to ${found.highest}.`);
-  if (level > found.now && raisedTo < (found.follows ?? 0)) throw refuse(`It follows ${CLUSTER_FEATURE}. Raise that to ${found.follows}.`);
 }

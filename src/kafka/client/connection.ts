@@ -5,7 +5,7 @@ import { type FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { withAnySignal } from '../../base/linked-signals.ts';
 import { pause } from '../../base/pause.ts';
 import { RELEASE } from '../../base/release.ts';
-import { MIGRATION_LEVEL } from '../../metadata/feature-levels.ts';
+import { MIN_FEATURE_LEVEL } from '../../metadata/feature-levels.ts';
 import { apiVersions } from '../api/api-versions.ts';
 import { fetch } from '../api/fetch.ts';
 import { linkCall } from '../api/link-call.ts';
@@ -70,8 +70,7 @@ export class Connection {
   readonly #exchanges: Exchanges;
   readonly #ended = new AbortController();
   #versions = new Map<number, { readonly minVersion: number; readonly maxVersion: number }>();
-  /** The source's feature level. Undefined if the source is not a Flotilla. */
-  #flotillaLevel: number | undefined;
+  #isFlotilla = false;
   #renewAtMs = Number.POSITIVE_INFINITY;
   /** Set while the login is being renewed. Requests wait for it, because Kafka accepts no other request in the middle of a login. */
   #renewal: Promise<void> | undefined;
@@ -88,9 +87,9 @@ export class Connection {
     return this.#exchanges.failure === undefined;
   }
 
-  /** True if the source is a Flotilla whose feature level is high enough for the LinkCall API. */
+  /** True if the source is a Flotilla, and so has the LinkCall API. */
   get isFlotilla(): boolean {
-    return (this.#flotillaLevel ?? 0) >= MIGRATION_LEVEL;
+    return this.#isFlotilla;
   }
 
   /** The highest version that both sides know, up to `atMost`. Undefined if there is none. */
@@ -132,16 +131,6 @@ export class Connection {
     return new SourceError(this.address, problem, details);
   }
 
-  /**
-   * If the source is a Flotilla cluster whose feature level was too low for LinkCall, asks for that level again, because an upgrade may
-   * raise it while the connection is open.
-   * @throws The errors of {@link send}.
-   */
-  async refreshLevel(signal: AbortSignal): Promise<void> {
-    if (this.#flotillaLevel === undefined || this.isFlotilla) return;
-    this.#flotillaLevel = readFlotillaLevel(await this.send(apiVersions, SOFTWARE, signal, { version: FEATURES_SINCE }));
-  }
-
   /** Ends the connection, and fails the requests in flight with `error`. */
   close(error = closedError()): void {
     this.#exchanges.end(error);
@@ -157,7 +146,10 @@ export class Connection {
     const response = first.errorCode === UNSUPPORTED_VERSION ? await ask(0) : first;
     this.check('to list its versions', response);
     this.#versions = new Map(response.apiKeys.map((range) => [range.apiKey, range]));
-    this.#flotillaLevel = readFlotillaLevel(response);
+    const level = readFlotillaLevel(response);
+    if (level !== undefined && level < MIN_FEATURE_LEVEL)
+      throw this.error(`is a Flotilla at feature level ${level}, and a link needs level ${MIN_FEATURE_LEVEL}. Upgrade it.`);
+    this.#isFlotilla = level !== undefined;
     for (const [api, needed] of REQUIRED_VERSIONS) {
       const offered = this.#versions.get(api.key)?.maxVersion;
       if (offered === undefined) throw this.error(`does not offer ${api.name}. Name the port for clients, and not a controller's.`);

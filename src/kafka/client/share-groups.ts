@@ -30,7 +30,7 @@ export async function readShareStarts(
   const asked = Array.from(byCoordinator, ([broker, own]) =>
     readAt(broker, own).catch((error: unknown) => {
       if (!isSourceFailure(error)) throw error;
-      for (const { groupId } of own) if (!results.has(groupId)) results.set(groupId, error);
+      for (const { groupId } of own) results.getOrInsert(groupId, error);
     }),
   );
   await Promise.all(asked);

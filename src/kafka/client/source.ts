@@ -53,8 +53,7 @@ function createSource(cluster: SourceCluster, maxPartitionBytes: number): LinkSo
 }
 
 async function callFlotilla(connection: Connection, call: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
-  await connection.refreshLevel(signal);
-  if (!connection.isFlotilla) throw connection.error('is not a Flotilla that knows links. If it is an older one, finish its upgrade.');
+  if (!connection.isFlotilla) throw connection.error('is not a Flotilla.');
   const response = await connection.send(linkCall, { call }, signal);
   connection.check("the link's call", response);
   return response.answer;

@@ -39,7 +39,6 @@ type NamedPartition = Omit<SourcePartition, 'topicId'>;
 export function readMetadata(cluster: SourceCluster, signal: AbortSignal): Promise<SourceMetadata> {
   cluster.rotatePreferred();
   return cluster.anyBroker(signal, async (connection) => {
-    await connection.refreshLevel(signal);
     const closeAdvice = 'If it needs a login, set security.protocol to SASL_PLAINTEXT or SASL_SSL. Otherwise check that it is up.';
     const response = await connection.send(metadata, { topics: null, allowAutoTopicCreation: false }, signal, { closeAdvice });
     connection.check('to list its topics', response);

@@ -103,9 +103,7 @@ function heldLocks({ locks, state, uncommitted }: Queue, memberId: string, { bat
           `Member ${memberId} does not hold the record at offset ${offset}. Its lock may have expired.`,
         );
       const outcome = outcomes[types[types.length === 1 ? 0 : offset - firstOffset] as number] as Outcome;
-      const withOutcome = held.get(outcome);
-      if (withOutcome === undefined) held.set(outcome, [lock]);
-      else withOutcome.push(lock);
+      held.getOrInsert(outcome, []).push(lock);
     }
   }
   return held;

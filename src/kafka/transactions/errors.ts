@@ -10,9 +10,6 @@ const codeOf = (name: ErrorCode): number => ErrorCodes[name].code;
 
 /** The error codes that every transactional API replaces in the same way. */
 const everywhere: Partial<Record<ErrorCode, number>> = {
-  // The cluster's feature level is too low. Only this code stops every client immediately. With other codes, librdkafka retries until it
-  // times out.
-  UNSUPPORTED_VERSION: codeOf('TRANSACTIONAL_ID_AUTHORIZATION_FAILED'),
   // Kafka Streams recovers from this code, but stops on TRANSACTION_ABORTABLE.
   TRANSACTION_ABORTED: codeOf('INVALID_PRODUCER_EPOCH'),
 };

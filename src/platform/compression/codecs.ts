@@ -2,7 +2,7 @@ import * as zlib from 'node:zlib';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BackgroundCompression, tooLarge } from '../../record/compression.ts';
 import type { Compression } from '../../record/types.ts';
-import { declaredZstdSize, firstZstdFrameSize, zstdInJavaScript } from '../../record/zstd/frames.ts';
+import { singleZstdFrame } from '../../record/zstd-frame.ts';
 
 export const gzipCompression: Compression = {
   name: 'gzip',
@@ -10,34 +10,27 @@ export const gzipCompression: Compression = {
   decompress: (bytes, maxBytes) => bounded(maxBytes, () => zlib.gunzipSync(bytes, outputOptions(declaredGzipSize(bytes), maxBytes))),
 };
 
-/** Node's built-in zstd codec. Undefined if Node has no zstd (before 22.15). */
-export const zstdCompression: Compression | undefined =
-  typeof zlib.zstdCompressSync === 'function'
-    ? {
-        name: 'zstd',
-        compress: (bytes) => zlib.zstdCompressSync(bytes),
-        // Use Node's decoder only for a single frame, because it silently stops after the first one.
-        decompress: (bytes, maxBytes) =>
-          firstZstdFrameSize(bytes) === bytes.length
-            ? bounded(maxBytes, () => zlib.zstdDecompressSync(bytes, outputOptions(declaredZstdSize(bytes), maxBytes)))
-            : zstdInJavaScript.decompress(bytes, maxBytes),
-      }
-    : undefined;
+export const zstdCompression: Compression = {
+  name: 'zstd',
+  compress: (bytes) => zlib.zstdCompressSync(bytes),
+  decompress(bytes, maxBytes) {
+    // Reading the structure also refuses bytes after the last frame, which Node would ignore.
+    const statedBytes = singleZstdFrame(bytes)?.size;
+    return bounded(maxBytes, () => zlib.zstdDecompressSync(bytes, outputOptions(statedBytes, maxBytes)));
+  },
+};
 
 /** The codecs that are built into Node. */
-export const nodeCompressions: readonly Compression[] =
-  zstdCompression === undefined ? [gzipCompression] : [gzipCompression, zstdCompression];
+export const nodeCompressions: readonly Compression[] = [gzipCompression, zstdCompression];
 
 /**
  * The compression level for `compression: 'auto'`, which favours speed. For JSON, zstd's output at level 1 is about 3% larger than at its
- * default level, and gzip's is 17% larger. Level -1 cannot be used, because Node treats it as "no level set".
+ * default level. Level -1 cannot be used, because Node treats it as "no level set".
  */
 const QUICK_LEVEL = 1;
 
 /** Returns an output chunk size of half the input. Each chunk costs a round trip to the thread pool, and the default is only 16 KiB. */
 const chunkSizeFor = (bytes: Uint8Array) => Math.max(zlib.constants.Z_MIN_CHUNK, bytes.length >> 1);
-
-const quickGzipOptions = (bytes: Uint8Array) => ({ level: QUICK_LEVEL, chunkSize: chunkSizeFor(bytes) });
 
 /** Returns zstd's options for the quick level. They state the input size, so that zstd allocates only what this batch needs. */
 const quickZstdOptions = (bytes: Uint8Array) => ({
@@ -46,14 +39,8 @@ const quickZstdOptions = (bytes: Uint8Array) => ({
   pledgedSrcSize: bytes.length,
 });
 
-export const quickGzip: BackgroundCompression = {
-  ...gzipCompression,
-  compress: (bytes) => zlib.gzipSync(bytes, quickGzipOptions(bytes)),
-  compressInBackground: (bytes) => outputOf((done) => zlib.gzip(bytes, quickGzipOptions(bytes), done)),
-};
-
-/** zstd at the quick level, which can also compress on the thread pool. Undefined if Node has no zstd. */
-export const quickZstd: BackgroundCompression | undefined = zstdCompression && {
+/** zstd at the quick level, which can also compress on the thread pool. */
+export const quickZstd: BackgroundCompression = {
   ...zstdCompression,
   compress: (bytes) => zlib.zstdCompressSync(bytes, quickZstdOptions(bytes)),
   compressInBackground: (bytes) => outputOf((done) => zlib.zstdCompress(bytes, quickZstdOptions(bytes), done)),

@@ -1,6 +1,8 @@
-/** One block of lz4, in JavaScript (https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md). */
+/**
+ * Reads one block of lz4 (https://github.com/lz4/lz4/blob/dev/doc/lz4_Block_format.md). The library can neither tell a block's size nor
+ * decode into a given buffer.
+ */
 import { damaged } from './codecs.ts';
-import { findMatches } from './javascript/matches.ts';
 
 /** A length of 15 in a token continues in the next bytes, until one is not 255. */
 const LONG = 15;
@@ -9,43 +11,8 @@ const MIN_MATCH_BYTES = 4;
  * Short copies move this many bytes at a time, because calling `set` is slower for them. The last step may write past the end of the copy,
  * so the output buffer needs this many spare bytes.
  */
-export const WORD_BYTES = 8;
+const WORD_BYTES = 8;
 const FAILED = -1;
-
-/** The format requires that the last match starts at least this far before the end of the block. */
-const LAST_MATCH_MARGIN = 12;
-/** The format requires that a block ends with at least this many literals, unless it has no match. */
-const LAST_LITERALS = 5;
-
-/** Compresses the bytes into one block. */
-export function encodeLz4Block(bytes: Uint8Array): Uint8Array {
-  // Allocate the worst-case size, as LZ4_compressBound of the reference implementation computes it.
-  const block = new Uint8Array(bytes.length + Math.ceil(bytes.length / 255) + 16);
-  let to = 0;
-  let literalsStart = 0;
-  const writeLongLength = (length: number) => {
-    if (length < LONG) return;
-    let rest = length - LONG;
-    for (; rest >= 255; rest -= 255) block[to++] = 255;
-    block[to++] = rest;
-  };
-  const writeTokenAndLiterals = (literalsEnd: number, matchLengthCode: number) => {
-    const literals = literalsEnd - literalsStart;
-    block[to++] = (Math.min(literals, LONG) << 4) | Math.min(matchLengthCode, LONG);
-    writeLongLength(literals);
-    block.set(bytes.subarray(literalsStart, literalsEnd), to);
-    to += literals;
-  };
-  findMatches(bytes, bytes.length - LAST_MATCH_MARGIN, bytes.length - LAST_LITERALS, (at, distance, length) => {
-    writeTokenAndLiterals(at, length - MIN_MATCH_BYTES);
-    block[to++] = distance & 0xff;
-    block[to++] = distance >> 8;
-    writeLongLength(length - MIN_MATCH_BYTES);
-    literalsStart = at + length;
-  });
-  writeTokenAndLiterals(bytes.length, 0);
-  return block.subarray(0, to);
-}
 
 /** Computes the decompressed size of a block by walking its tokens, without copying. */
 export function lz4BlockSize(bytes: Uint8Array, from: number, end: number): number {
@@ -74,19 +41,11 @@ export function lz4BlockSize(bytes: Uint8Array, from: number, end: number): numb
 }
 
 /**
- * Decodes the block between `from` and `end` to the position `start` of the output. Matches may reach back to the position `history`.
+ * Decodes the block between `from` and `end` to the position `start` of the output. Matches may not reach back before `start`.
  * Returns the position after the block's output, or -1 if the block is damaged or would pass `limit`. The output needs
  * {@link WORD_BYTES} of slack after the limit.
  */
-export function decodeLz4Block(
-  input: DataView,
-  from: number,
-  end: number,
-  output: DataView,
-  history: number,
-  start: number,
-  limit: number,
-): number {
+export function decodeLz4Block(input: DataView, from: number, end: number, output: DataView, start: number, limit: number): number {
   let at = from;
   let to = start;
   while (at < end) {
@@ -113,7 +72,7 @@ export function decodeLz4Block(
       length += more;
       goesOn = more === 255;
     }
-    if (distance === 0 || distance > to - history || length > limit - to) return FAILED;
+    if (distance === 0 || distance > to - start || length > limit - to) return FAILED;
     copyMatch(output, to, distance, length);
     to += length;
   }

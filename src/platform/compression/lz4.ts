@@ -7,11 +7,10 @@
 import { tooLarge } from '../../record/compression.ts';
 import { type Lz4Block, lz4Blocks } from '../../record/lz4-frame.ts';
 import type { Compression } from '../../record/types.ts';
-import { lz4Library } from '../native/lz4-library.ts';
+import { lz4Library } from '../native/napi-library.ts';
 import { damaged } from './codecs.ts';
 import { lz4BlockSize } from './lz4-block.ts';
 
-/** The lz4 codec. If the package `lz4-napi` does not load, it warns at its first use and runs in JavaScript, which is slower. */
 export const lz4Compression: Compression = {
   name: 'lz4',
   compress: (bytes) => lz4Library().compressFrameSync(asBuffer(bytes)),

@@ -38,7 +38,7 @@ function isXerial(bytes: Uint8Array): boolean {
  * Reads the decompressed length of a raw snappy block, which is a varint of at most 32 bits at its start. The library never writes more
  * than that length.
  */
-export function rawSize(block: Uint8Array): number {
+function rawSize(block: Uint8Array): number {
   let size = 0;
   for (let i = 0; i < 5; i++) {
     const byte = block[i];

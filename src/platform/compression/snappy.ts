@@ -6,13 +6,12 @@
  */
 import { tooLarge } from '../../record/compression.ts';
 import type { Compression } from '../../record/types.ts';
-import { snappyLibrary } from '../native/snappy-library.ts';
+import { snappyLibrary } from '../native/napi-library.ts';
 import { snappyBlocks, XERIAL_HEADER_BYTES, XERIAL_MAGIC } from './snappy-blocks.ts';
 
 /** The block size that xerial's own writer uses. */
 const XERIAL_BLOCK_BYTES = 32 * 1024;
 
-/** The snappy codec. If the package `snappy` does not load, it warns at its first use and runs in JavaScript, which is slower. */
 export const snappyCompression: Compression = {
   name: 'snappy',
   compress: compressXerial,
@@ -56,5 +55,5 @@ function decompress(bytes: Uint8Array, maxBytes: number): Uint8Array {
 }
 
 function uncompress(block: Uint8Array): Uint8Array {
-  return snappyLibrary().uncompressSync(block, { asBuffer: true });
+  return snappyLibrary().uncompressSync(block, { asBuffer: true }) as Buffer;
 }

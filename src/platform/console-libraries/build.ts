@@ -33,7 +33,7 @@ export async function bundleConsoleLibraries(): Promise<ConsoleLibraries> {
 }
 
 function findImportedPackages(): string[] {
-  const sources = globSync('**/*.ts', { cwd: CONSOLE }).map((path) => readFileSync(join(CONSOLE, path), 'utf8'));
+  const sources = globSync(['**/*.ts', '../base/**/*.ts'], { cwd: CONSOLE }).map((path) => readFileSync(join(CONSOLE, path), 'utf8'));
   const names = sources.flatMap((source) => [...source.matchAll(PACKAGE_IMPORT)].map(([, , name = '']) => name));
   return [...new Set(names)].sort();
 }

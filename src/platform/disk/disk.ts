@@ -124,18 +124,9 @@ export class NodeDisk implements Disk {
   }
 }
 
-/**
- * Converts statfs's block counts to bytes. The unit is `frsize` (POSIX statvfs), or `bsize` in Node 20, which does not report it. On Docker
- * Desktop's mounts, `bsize` is 256 times as large.
- */
-export function spaceOf({
-  frsize,
-  bsize,
-  bavail,
-  blocks,
-}: Pick<fs.StatsFs, 'bsize' | 'bavail' | 'blocks'> & { readonly frsize?: number }): DiskSpace {
-  const blockBytes = frsize || bsize;
-  return { freeBytes: blockBytes * bavail, totalBytes: blockBytes * blocks };
+/** Converts statfs's block counts to bytes. Their unit is `frsize`. On Docker Desktop's mounts, `bsize` is 256 times as large. */
+export function spaceOf({ frsize, bavail, blocks }: Pick<fs.StatsFs, 'frsize' | 'bavail' | 'blocks'>): DiskSpace {
+  return { freeBytes: frsize * bavail, totalBytes: frsize * blocks };
 }
 
 /** Opens files read-only, to inspect a directory without changing it. */

@@ -9,7 +9,6 @@
  */
 import { resolve } from 'node:path';
 import type { DatabaseSync } from 'node:sqlite';
-import { withoutWarnings } from '../process/warnings.ts';
 
 export interface KernelLock {
   release(): void;
@@ -30,9 +29,9 @@ const held = new Set<DatabaseSync>();
 /** SQLite cannot open paths longer than 512 bytes, and it appends a suffix for its journal. */
 const MAX_PATH_BYTES = 500;
 
-/** Whether the file at `path` can get a kernel lock. This needs Node 22.13 or later and a path that is short enough. */
+/** Whether the file at `path` can get a kernel lock. The path must be short enough. */
 export function hasKernelLocks(path: string): boolean {
-  return loadSqlite() !== undefined && Buffer.byteLength(resolve(path)) <= MAX_PATH_BYTES;
+  return Buffer.byteLength(resolve(path)) <= MAX_PATH_BYTES;
 }
 
 /**
@@ -40,7 +39,8 @@ export function hasKernelLocks(path: string): boolean {
  * @throws SQLite's error if the file cannot be created or written.
  */
 export function lockFile(path: string): KernelLock | undefined {
-  const { DatabaseSync } = loadSqlite() as typeof import('node:sqlite');
+  // Load SQLite only here, because bundlers and Jest do not all know this built-in module.
+  const { DatabaseSync } = process.getBuiltinModule('node:sqlite');
   // Use an absolute path, because SQLite treats a name that begins with `file:` as a URI.
   const database = new DatabaseSync(resolve(path));
   try {
@@ -56,9 +56,4 @@ export function lockFile(path: string): KernelLock | undefined {
       if (held.delete(database)) database.close();
     },
   };
-}
-
-/** Loads SQLite with warnings suppressed. Some versions of Node warn that it is experimental, which is of no use to an operator. */
-function loadSqlite(): typeof import('node:sqlite') | undefined {
-  return withoutWarnings(() => process.getBuiltinModule?.('node:sqlite'));
 }

@@ -2,8 +2,8 @@
  * The lock of a data directory. It consists of two files:
  *
  * - `lock.kernel` is empty, and the kernel keeps a lock on it (kernel-lock.ts). That lock is authoritative.
- * - `lock` names the holder, for error messages. Earlier releases, and Node before 22.13, use only this file. Their lock lasts as long as
- *   the process that it names, identified by process id, start time and boot id.
+ * - `lock` names the holder, for error messages. It is the only lock of earlier releases, and of a path that is too long
+ *   for a kernel lock. It lasts as long as the process that it names, identified by process id, start time and boot id.
  */
 import fs from 'node:fs/promises';
 import { hostname } from 'node:os';

@@ -5,7 +5,7 @@ import { explainLoadFailure } from './loading.ts';
 const require = createRequire(import.meta.url);
 
 /**
- * Returns the package `level`, which is LevelDB through the native package `classic-level`. There is no fallback in JavaScript.
+ * Returns the package `level`, which is LevelDB through the native package `classic-level`.
  * @param need a sentence that says what needs LevelDB, for the error message
  * @throws FlotillaError NATIVE_LIBRARY if the package does not load
  */

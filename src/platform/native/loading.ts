@@ -1,8 +1,5 @@
-/** Loads packages with native code, and explains why one does not load. */
-import { isMainThread } from 'node:worker_threads';
-import type { Logger } from '../../base/environment.ts';
+/** Explains why a package with native code does not load. */
 import { messageOf } from '../../base/errors.ts';
-import { processWarnings } from '../process/diagnostics.ts';
 
 /** The most causes of an error to follow, because the chain may be a cycle. */
 const MAX_CAUSES = 16;
@@ -41,32 +38,4 @@ function repairOn(platform: string): string {
   return platform === 'win32'
     ? `Install the Visual C++ Redistributable. If that does not help, delete ${reinstall}`
     : `Delete ${reinstall}`;
-}
-
-/** Where warnings about slow codecs go. Worker threads have no default, because their plain text would corrupt a server's JSON log. */
-let fallbackLog: Pick<Logger, 'warn'> | undefined = isMainThread ? processWarnings : undefined;
-
-/** Sends this thread's warnings about slow codecs to `log`. Without this call, they are process warnings. */
-export function logCodecFallbacksTo(log: Pick<Logger, 'warn'>): void {
-  fallbackLog = log;
-}
-
-/**
- * Returns a function that returns a codec's library. Its first call loads the package `name`, so that a process that never uses the codec
- * does not depend on it. If the package does not load, that call warns, and all calls return `fallback`.
- */
-export function codecLibrary<Library>(name: string, load: () => Library, fallback: Library): () => Library {
-  let library: Library | undefined;
-  const choose = (): Library => {
-    try {
-      return load();
-    } catch (error) {
-      fallbackLog?.warn('compression.slow', { advice: `A codec runs in JavaScript, which is slower. ${explainLoadFailure(name, error)}` });
-      return fallback;
-    }
-  };
-  return () => {
-    library ??= choose();
-    return library;
-  };
 }

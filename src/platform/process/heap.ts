@@ -35,35 +35,17 @@ const MANY_REPLICAS = 1_000;
 const RESIZABLE_YOUNG_GENERATION = ['--min-semi-space-size=8', LARGE_YOUNG_GENERATION];
 export const NO_GROWTH = '--semi-space-growth-factor=1';
 export const DEFAULT_GROWTH = '--semi-space-growth-factor=2';
-/** The first Node version in which the young generation is kept resizable. In Node 20, each new thread resets the growth factor. */
-const RESIZABLE_SINCE_NODE = 24;
 
 /**
- * Keeps optimized code while the broker is idle. Some seconds after a load has ended, V8 collects the heap to shrink it. By default it then
- * forgets the shapes of all short-lived objects, and with them the optimized code of every request. The next load would cost up to twice as
- * much until all of it is compiled again.
- */
-const KEEP_CODE_WHEN_IDLE = '--no-memory-reducer-favors-memory';
-/**
- * Makes V8 wait three minutes instead of eight seconds before it shrinks an idle heap. Node 26 lacks {@link KEEP_CODE_WHEN_IDLE}, so there
- * the delay is what keeps optimized code through a short pause in the load.
+ * Makes V8 wait three minutes instead of eight seconds before it shrinks an idle heap. That collection forgets the shapes of all
+ * short-lived objects, and with them the optimized code of every request. The next load costs up to twice as much until all of it is
+ * compiled again.
  */
 const COLLECT_LATE_WHEN_IDLE = '--memory-reducer-delay-ms=180000';
 
-/**
- * Returns the flag that keeps optimized code through a pause in the load, if this version of Node is known to have one. V8 cannot be asked
- * whether it has a flag, and writes an error into the log if it does not.
- */
-export function idleHeapFlag(nodeVersion = process.versions.node): string | undefined {
-  const major = Number.parseInt(nodeVersion, 10);
-  if (major === 24 || major === 25) return KEEP_CODE_WHEN_IDLE;
-  return major === 26 ? COLLECT_LATE_WHEN_IDLE : undefined;
-}
-
 /** Returns the command-line flags for a process that runs only a broker. `replicas` is the number of replicas in its data directory. */
-export function brokerHeapFlags(replicas: number, nodeVersion = process.versions.node): readonly string[] {
-  if (replicas >= MANY_REPLICAS) return [LARGE_YOUNG_GENERATION];
-  return Number.parseInt(nodeVersion, 10) >= RESIZABLE_SINCE_NODE ? RESIZABLE_YOUNG_GENERATION : [SMALL_YOUNG_GENERATION];
+export function brokerHeapFlags(replicas: number): readonly string[] {
+  return replicas >= MANY_REPLICAS ? [LARGE_YOUNG_GENERATION] : RESIZABLE_YOUNG_GENERATION;
 }
 
 const isResizable = RESIZABLE_YOUNG_GENERATION.every((flag) => process.execArgv.includes(flag));
@@ -144,7 +126,6 @@ export function tuneHeap(): void {
   // This thread's heap has its size by now. The flag would also override the smaller limit of each thread that starts later.
   setFlagsFromString('--max-old-space-size=0');
   setFlagsFromString(LATE_MARKING);
-  const idleFlag = idleHeapFlag();
-  if (idleFlag !== undefined) setFlagsFromString(idleFlag);
+  setFlagsFromString(COLLECT_LATE_WHEN_IDLE);
   if (isResizable) setFlagsFromString(NO_GROWTH);
 }

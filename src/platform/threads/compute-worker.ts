@@ -7,11 +7,11 @@ import { BatchCleaner } from '../../record/cleaning.ts';
 import { CompressionTable, MAX_DECOMPRESSED_BYTES } from '../../record/compression.ts';
 import { inspectBatch } from '../../record/inspection.ts';
 import { brokerCompressions } from '../compression/reused/codecs.ts';
-import { nativeCrc32c } from '../crc32c.ts';
+import { brokerCrc32c } from '../crc32.ts';
 import { type ComputeRequest, type ComputeResponse, transferable } from './compute-messages.ts';
 import { lowerThreadPriority } from './priority.ts';
 
-const codecs = { compression: new CompressionTable(brokerCompressions), crc32c: nativeCrc32c };
+const codecs = { compression: new CompressionTable(brokerCompressions), crc32c: brokerCrc32c };
 const port = must(parentPort ?? undefined, 'this module must run in a worker thread');
 let cleaning: BatchCleaner | undefined;
 

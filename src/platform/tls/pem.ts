@@ -1,4 +1,5 @@
 /** Parses PEM leniently. It accepts surrounding text, any line endings or none, and a byte order mark. */
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 
 export interface PemBlock {
   /** The text after BEGIN, such as `CERTIFICATE` or `EC PRIVATE KEY`. */
@@ -13,8 +14,10 @@ const HEADERS = /^\s*Proc-Type:\s*4,ENCRYPTED\s*DEK-Info:\s*(DES[\w-]*,[\dA-F]{1
 
 /** Splits PEM text into its blocks. Returns undefined if a block has no end, as in a half-written file. */
 export function pemBlocks(bytes: Buffer): PemBlock[] | undefined {
-  // Accept UTF-16, which PowerShell's `>` writes, and `\n` as two characters, as an environment variable may have it.
-  const text = bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'latin1').replaceAll(/\\[rn]/g, '\n');
+  // Invalid bytes do no harm around the blocks, and spoil a block that has them.
+  const decoded = new TextDecoder(getBOMEncoding(bytes) ?? 'utf-8').decode(bytes);
+  // Accept `\n` as two characters, as an environment variable may have it.
+  const text = decoded.replaceAll(/\\[rn]/g, '\n');
   const blocks = Array.from(text.matchAll(BLOCK), ([, label = '', body = '']) => {
     const [headers = '', cipher] = HEADERS.exec(body) ?? [];
     const base64 = body.slice(headers.length).replaceAll(/[\s\\]/g, '');

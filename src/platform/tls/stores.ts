@@ -69,12 +69,12 @@ function keystoreContent(source: StoreSource, passwords: Passwords): StoreConten
     const keys = blocks.filter(({ label }) => label.endsWith('PRIVATE KEY')).map(({ pem }) => keyOf(source, pem, passwords));
     return { keys, certificates: certificatesOf(source, blocks) };
   }
-  const content = readPkcs12(source.bytes, passwords.password?.reveal() ?? '', passwords.keyPassword?.reveal());
+  const content = readPkcs12(source.bytes, passwords.password?.reveal() ?? '');
   if (content === 'password')
     fail(`The password of ${name} is ${passwords.password === undefined ? 'missing' : 'wrong'}. Set ssl.keystore.password to it.`);
   if (content === 'legacy')
     fail(
-      `${name} is a PKCS12 file with legacy ciphers or encoding. Convert it, and use the new file: openssl pkcs12 -legacy -nodes -in ${file} -out keystore.pem`,
+      `${name} is a PKCS12 file with a legacy cipher such as RC2. Convert it, and use the new file: openssl pkcs12 -legacy -nodes -in ${file} -out keystore.pem`,
     );
   return content === 'damaged' ? damaged(source) : content;
 }

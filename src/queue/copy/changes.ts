@@ -1,5 +1,5 @@
 /**
- * The changes with which a mirror takes over the queues of its source (ADR 50). Since feature level 16. ../changes.ts has the frame:
+ * The changes with which a mirror takes over the queues of its source (ADR 50). ../changes.ts has the frame:
  *
  *   51 copyPart      varint at, bytes
  *   52 copyReplaced  position

@@ -1,5 +1,5 @@
 /**
- * The changes of a partition's job ids, since feature level 14. ../changes.ts has the frame. The bodies have these fields, in order:
+ * The changes of a partition's job ids. ../changes.ts has the frame. The bodies have these fields, in order:
  *
  *   20 idsArrived      varint offset, varint atMs
  *   21 idsChecked      varint nextOffset, rows, varint duplicates, for each: varint nextOffset - its offset, varint misplaced

@@ -1,5 +1,5 @@
 /**
- * The changes of a topic's schedules. They are queue changes (../changes.ts) of its partition 0, since feature level 14:
+ * The changes of a topic's schedules. They are queue changes (../changes.ts) of its partition 0:
  *
  *   40 scheduleSet     settings, varint startMs, varint skipped
  *   41 scheduleDeleted string name

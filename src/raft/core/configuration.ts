@@ -7,7 +7,6 @@
  */
 
 import { readUint32, readUint64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
-import { hex } from '../../base/bytes.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../base/ids.ts';
@@ -37,7 +36,7 @@ export function encodeConfiguration(configuration: Configuration): Uint8Array {
   for (const member of members) {
     writeInt64(bytes, at, member.replicaId);
     writeInt32(bytes, at + 8, member.brokerId);
-    for (let i = 0; i < 16; i++) bytes[at + 12 + i] = Number.parseInt(member.directoryId.slice(2 * i, 2 * i + 2), 16);
+    bytes.subarray(at + 12, at + 28).setFromHex(member.directoryId);
     at += MEMBER_BYTES;
   }
   return bytes;
@@ -72,6 +71,6 @@ function readMember(bytes: Uint8Array, at: number): Member {
   return {
     replicaId: readUint64(bytes, at) as ReplicaId,
     brokerId: readUint32(bytes, at + 8) as BrokerId,
-    directoryId: hex(bytes.subarray(at + 12, at + 28)) as DirectoryId,
+    directoryId: bytes.subarray(at + 12, at + 28).toHex() as DirectoryId,
   };
 }

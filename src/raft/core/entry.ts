@@ -32,9 +32,9 @@ export const EntryKind = {
   producerExpiry: 5,
   /** Says when records with old timestamps were appended (storage/log/append-times.ts). */
   appendTimes: 6,
-  /** Changes of the partition's queues: see queue/changes.ts. Since feature level 12. */
+  /** Changes of the partition's queues: see queue/changes.ts. */
   queue: 7,
-  /** Says which of the log's records are in the bucket (storage/log/remote-tier.ts). Since feature level 15. */
+  /** Says which of the log's records are in the bucket (storage/log/remote-tier.ts). */
   remoteTier: 8,
 } as const;
 /** What a log entry holds: a record batch, or one of the kinds of control data in {@link EntryKind}. */

@@ -4,10 +4,7 @@
  * again, step down or quiesce. It never commits an entry or confirms a read.
  */
 export interface LaneState {
-  /**
-   * True if the batches to this broker are numbered. False if the broker is down, or runs a release without those numbers. The turn numbers
-   * below are then meaningless.
-   */
+  /** True if the batches to this broker are numbered. False if the broker is down. The turn numbers below are then meaningless. */
   readonly isNumbered: boolean;
   /** True if the batches to this broker are numbered and the broker keeps confirming them, however late. */
   readonly isMoving: boolean;

@@ -6,7 +6,7 @@ import type { RaftOptions } from './types.ts';
 /**
  * How a group may do without ticks and heartbeats.
  * - steady: records keep flowing, and the host watches the lanes for the leader.
- * - idle: any input wakes the group. This is for groups with learners, or with a member on a broker of an older release.
+ * - idle: any input wakes the group. This is for groups with learners, or with a member whose lane the host cannot watch.
  */
 export type QuiescenceMode = 'steady' | 'idle';
 

@@ -12,8 +12,7 @@
  *   8  u64  frame, u64 turn, u64 answeredTurn, u64 gapTurn ({@link FrameNumbers})
  *  40  messages, back to back, with nothing after the last
  *
- * Version 2 has no flags, and its messages begin at byte 8. A peer gets it until its heartbeats say that it reads version 3. In version 1,
- * a voteResponse also has no body.
+ * Version 2 has no flags and no numbers, and its messages begin at byte 8. A peer gets it while it counts as down.
  *
  * A message is a 48-byte envelope followed by a body:
  *
@@ -134,8 +133,6 @@ export function encodedBytes(message: Message): number {
   return bytes;
 }
 
-const NO_LOG_END = { lastIndex: 0, lastTerm: 0 };
-
 export function entriesOf(message: Message): readonly Entry[] {
   return message.type === 'append' || message.type === 'pullResponse' ? message.entries : NONE;
 }
@@ -204,14 +201,14 @@ export function decodeFrame(frame: Uint8Array): GroupMessage[] {
 }
 
 /**
- * Decodes a frame as {@link decodeFrame} does, and also returns its sequence numbers. They are undefined for a frame of an older version.
+ * Decodes a frame as {@link decodeFrame} does, and also returns its sequence numbers. They are undefined for a frame of version 2.
  */
 export function decodeNumberedFrame(frame: Uint8Array): { readonly messages: GroupMessage[]; readonly numbers: FrameNumbers | undefined } {
   const reader = new FrameReader(frame);
   if (reader.u8() !== FRAME_MAGIC) throw corrupt('it is not a raft frame');
   const version = reader.u8();
-  if (version < 1 || version > FRAME_VERSION)
-    throw corrupt(`its version is ${version}, but this broker supports versions up to ${FRAME_VERSION}`);
+  if (version !== UNNUMBERED_VERSION && version !== FRAME_VERSION)
+    throw corrupt(`its version is ${version}, but this broker supports ${UNNUMBERED_VERSION} and ${FRAME_VERSION}`);
   const flags = reader.u8();
   if (flags > (version === FRAME_VERSION ? FLAG_MORE : 0)) throw corrupt('reserved bytes in it are set');
   reader.zero(1);
@@ -220,7 +217,7 @@ export function decodeNumberedFrame(frame: Uint8Array): { readonly messages: Gro
     version === FRAME_VERSION
       ? { frame: reader.u64(), turn: reader.u64(), isLast: flags === 0, answeredTurn: reader.u64(), gapTurn: reader.u64() }
       : undefined;
-  const messages = reader.messages(count, version);
+  const messages = reader.messages(count);
   reader.end();
   return { messages, numbers };
 }
@@ -441,17 +438,17 @@ export class FrameReader {
     if (this.remaining !== 0) throw corrupt(`${this.remaining} bytes follow its last message`);
   }
 
-  messages(count: number, version = FRAME_VERSION): GroupMessage[] {
+  messages(count: number): GroupMessage[] {
     if (count * ENVELOPE_BYTES > this.remaining) throw corrupt(`it claims ${count} messages in ${this.remaining} bytes`);
     let messages: GroupMessage[] = [];
     for (let i = 0; i < count; i++) {
       const group = readGroupKey(this.#frame, this.#take(GROUP_KEY_BYTES));
-      messages = appended(messages, { group, message: this.#message(version) });
+      messages = appended(messages, { group, message: this.#message() });
     }
     return messages;
   }
 
-  #message(version: number): Message {
+  #message(): Message {
     const type = this.u8();
     const flags = this.u8();
     this.zero(2);
@@ -469,7 +466,7 @@ export class FrameReader {
         return { type: 'vote', from, to, term, pre, ...this.#logEnd(), transfer: (flags & Flag.transfer) !== 0 };
       }
       case MessageType.voteResponse: {
-        const end = version === 1 ? NO_LOG_END : this.#logEnd();
+        const end = this.#logEnd();
         return { type: 'voteResponse', from, to, term, pre, granted: (flags & Flag.granted) !== 0, ...end };
       }
       case MessageType.heartbeat:

@@ -98,7 +98,7 @@ export class Lanes {
     return lane;
   };
 
-  /** Records whether the peer supports numbered frames. Called with each of its heartbeats, and with false when it is down. */
+  /** Starts or stops numbering the frames to a peer. Called with true for each of its heartbeats, and with false when it is down. */
   setNumbered(broker: BrokerId, isNumbered: boolean): void {
     const lane = this.to(broker);
     if (lane.isNumbered !== isNumbered) Object.assign(lane, { isNumbered, isMoving: isNumbered, stoppedMs: 0, idleBeats: 0, timedTurn: 0 });

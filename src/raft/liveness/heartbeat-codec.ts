@@ -6,7 +6,7 @@
  *   0  u8   magic 0xF8
  *   1  u8   version, 3
  *   2  u8   flags: 1 diskFresh, 2 wake, 4 the loop is late (loopFresh is false), 8 the disk is nearly full (hasRoom is false),
- *           16 numbersFrames, 32 hasSmallWriters
+ *           16 always set, 32 hasSmallWriters
  *   3  u8   reserved, 0
  *   4  u32  number of messages
  *   8  u64  incarnation of the sending process
@@ -16,8 +16,7 @@
  *  32  u64  heardSeq
  *  40  heartbeat and heartbeatResponse messages of active groups, laid out as in frames/codec.ts
  *
- * Version 2 has no heardSeq. A peer gets it until its own heartbeats have the flag numbersFrames, which older releases ignore.
- * Version 1 can still be read. Its header ends at byte 24, and it has no quiesced groups.
+ * Version 2 has no heardSeq. The release of feature level 17 sends it until it has received a heartbeat with the flag 16.
  */
 import { FlotillaError } from '../../base/errors.ts';
 import { encodedBytes, FrameReader, FrameWriter, type GroupMessage } from '../frames/codec.ts';
@@ -25,7 +24,8 @@ import type { Digest } from './quiescence.ts';
 
 const HEARTBEAT_MAGIC = 0xf8;
 const HEARTBEAT_VERSION = 3;
-const HEADER_BYTES = 32;
+const VERSION_WITHOUT_HEARD_SEQ = 2;
+const HEADER_BYTES = 40;
 const FLAG_DISK_FRESH = 1;
 const FLAG_WAKE = 2;
 const FLAG_LOOP_LATE = 4;
@@ -51,32 +51,30 @@ export interface NodeHeartbeat {
    * view.
    */
   readonly quiesced: Digest;
-  /** Set if the sender can read version 3 of heartbeat frames and of Raft frames, which adds the sequence numbers of lanes.ts. */
-  readonly numbersFrames?: true;
-  /** Set if the sender has recently taken small writes (small-writers.ts). Older releases ignore it. */
+  /** Set if the sender has recently taken small writes (small-writers.ts). */
   readonly hasSmallWriters?: true;
   /** The `seq` of the last heartbeat that the sender has received from the receiver, or 0 if it considers the receiver down. */
-  readonly heardSeq?: number;
+  readonly heardSeq: number;
   /** Heartbeats and their responses, at most one of each per group. */
   readonly messages: readonly GroupMessage[];
 }
 
 export function encodeHeartbeat(heartbeat: NodeHeartbeat): Uint8Array {
-  const { diskFresh, loopFresh, hasRoom, wake, numbersFrames, hasSmallWriters, heardSeq } = heartbeat;
-  let size = HEADER_BYTES + (heardSeq === undefined ? 0 : 8);
+  const { diskFresh, loopFresh, hasRoom, wake, hasSmallWriters, heardSeq } = heartbeat;
+  let size = HEADER_BYTES;
   for (const { message } of heartbeat.messages) size += encodedBytes(message);
   const writer = new FrameWriter(size);
   writer.u8(HEARTBEAT_MAGIC);
-  writer.u8(heardSeq === undefined ? 2 : HEARTBEAT_VERSION);
+  writer.u8(HEARTBEAT_VERSION);
   const health = (diskFresh ? FLAG_DISK_FRESH : 0) | (loopFresh ? 0 : FLAG_LOOP_LATE) | (hasRoom ? 0 : FLAG_NO_ROOM);
-  writer.u8(health | (wake ? FLAG_WAKE : 0) | (numbersFrames ? FLAG_NUMBERS_FRAMES : 0) | (hasSmallWriters ? FLAG_SMALL_WRITERS : 0));
+  writer.u8(health | (wake ? FLAG_WAKE : 0) | FLAG_NUMBERS_FRAMES | (hasSmallWriters ? FLAG_SMALL_WRITERS : 0));
   writer.u8(0);
   writer.u32(heartbeat.messages.length);
   writer.u64(heartbeat.incarnation);
   writer.u64(heartbeat.seq);
   writer.u32(heartbeat.quiesced.count);
   writer.u32(heartbeat.quiesced.hash);
-  if (heardSeq !== undefined) writer.u64(heardSeq);
+  writer.u64(heardSeq);
   for (const { group, message } of heartbeat.messages) writer.message(group, message);
   return writer.bytes;
 }
@@ -86,15 +84,15 @@ export function decodeHeartbeat(frame: Uint8Array): NodeHeartbeat {
   const reader = new FrameReader(frame);
   if (reader.u8() !== HEARTBEAT_MAGIC) throw corrupt('it is not a heartbeat frame');
   const version = reader.u8();
-  if (version < 1 || version > HEARTBEAT_VERSION)
-    throw corrupt(`its version is ${version}, but this broker supports 1 to ${HEARTBEAT_VERSION}`);
+  if (version !== VERSION_WITHOUT_HEARD_SEQ && version !== HEARTBEAT_VERSION)
+    throw corrupt(`its version is ${version}, but this broker supports ${VERSION_WITHOUT_HEARD_SEQ} and ${HEARTBEAT_VERSION}`);
   const flags = reader.u8();
   reader.zero(1);
   const count = reader.u32();
   const incarnation = reader.u64();
   const seq = reader.u64();
-  const quiesced = version === 1 ? { count: 0, hash: 0 } : { count: reader.u32(), hash: reader.u32() };
-  const heard = version === HEARTBEAT_VERSION && { heardSeq: reader.u64() };
+  const quiesced = { count: reader.u32(), hash: reader.u32() };
+  const heardSeq = version === HEARTBEAT_VERSION ? reader.u64() : 0;
   const messages = reader.messages(count);
   reader.end();
   if (messages.some(({ message }) => message.type !== 'heartbeat' && message.type !== 'heartbeatResponse')) {
@@ -108,9 +106,8 @@ export function decodeHeartbeat(frame: Uint8Array): NodeHeartbeat {
     hasRoom: (flags & FLAG_NO_ROOM) === 0,
     wake: (flags & FLAG_WAKE) !== 0,
     quiesced,
-    ...((flags & FLAG_NUMBERS_FRAMES) !== 0 && { numbersFrames: true }),
     ...((flags & FLAG_SMALL_WRITERS) !== 0 && { hasSmallWriters: true }),
-    ...heard,
+    heardSeq,
     messages,
   };
 }

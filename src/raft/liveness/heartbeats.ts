@@ -6,7 +6,7 @@
  * peer look dead. A peer whose heartbeats have lately come with long gaps is busy, and gets a longer timeout. Its elections would only
  * make the others as busy.
  *
- * A *keep-alive* is a heartbeat that repeats the last `seq`. It says only that its sender is at work. Older releases ignore it.
+ * A *keep-alive* is a heartbeat that repeats the last `seq`. It says only that its sender is at work.
  */
 import type { Clock } from '../../base/environment.ts';
 import type { BrokerId, GroupKey } from '../../base/ids.ts';
@@ -72,7 +72,6 @@ interface PeerState {
    */
   lateAt: number;
   hasRoom: boolean;
-  numbersFrames: boolean;
   /** If true, the next heartbeat asks the peer to wake the quiesced groups that it leads and shares with this broker. */
   wake: boolean;
   /** Undefined until the first heartbeat arrives. */
@@ -178,8 +177,7 @@ export class Heartbeats {
       peer.responses.clear();
       const { wake } = peer;
       peer.wake = false;
-      const heard = peer.numbersFrames && { heardSeq: peer.alive ? peer.lastSeq : 0 };
-      const state = { ...own, ...heard, wake, numbersFrames: true, quiesced: { ...quiescedWith(broker) } } as const;
+      const state = { ...own, heardSeq: peer.alive ? peer.lastSeq : 0, wake, quiesced: { ...quiescedWith(broker) } };
       peer.lastBeat = { incarnation, seq: peer.nextSeq++, ...state };
       this.#options.transport.send(broker, 'heartbeat', [encodeHeartbeat({ ...peer.lastBeat, messages })]);
     }
@@ -251,7 +249,6 @@ export class Heartbeats {
     peer.loopFresh = heartbeat.loopFresh;
     if (!heartbeat.loopFresh) peer.lateAt = this.#options.clock.monotonicMs();
     peer.hasRoom = heartbeat.hasRoom;
-    peer.numbersFrames = heartbeat.numbersFrames ?? false;
     if (!peer.alive) {
       peer.alive = true;
       this.#options.peerUp(from);
@@ -274,8 +271,6 @@ export class Heartbeats {
     const peer = this.#peers.get(broker);
     if (peer === undefined) return;
     peer.lanes.delete(lane);
-    // The peer may restart on an older release, which does not number its frames.
-    if (lane === 'heartbeat') peer.numbersFrames = false;
     if (peer.lanes.size === 0) this.#down(broker, peer);
   }
 
@@ -299,7 +294,6 @@ function newPeer(): PeerState {
     loopFresh: false,
     lateAt: Number.NEGATIVE_INFINITY,
     hasRoom: false,
-    numbersFrames: false,
     wake: false,
     incarnation: undefined,
     lastSeq: 0,

@@ -26,15 +26,10 @@ export interface Digest {
 }
 
 /**
- * How many consecutive heartbeats may show the same difference between two brokers' sets of quiesced groups before those groups are woken.
- * A brief difference is normal, because heartbeats cross in flight.
+ * How many round trips may show the same difference between two brokers' sets of quiesced groups before those groups are woken. A brief
+ * difference is normal, because heartbeats cross in flight.
  */
-const MAX_SAME = 2;
-/**
- * Replaces {@link MAX_SAME} for a peer that reports which heartbeat it has last received (`heardSeq`). It can be lower, because a
- * difference is then counted only once per round trip.
- */
-const MAX_SAME_ROUND_TRIPS = 1;
+const MAX_SAME = 1;
 /**
  * How many consecutive heartbeats may show any difference between two brokers' sets of quiesced groups before those groups are woken. Even
  * differences that keep changing need a limit, because they may hide a lasting one.
@@ -180,7 +175,7 @@ export class Quiescence {
    * Returns true if they have differed for so long that the groups must be woken on both brokers. `heardSeq` is from that heartbeat, and
    * `nextSeq` is the number of the next heartbeat to `broker`.
    */
-  differs(broker: BrokerId, theirs: Digest, heardSeq?: number, nextSeq = 0): boolean {
+  differs(broker: BrokerId, theirs: Digest, heardSeq: number, nextSeq: number): boolean {
     const ours = this.#followed.get(broker) ?? EMPTY;
     const count = ours.count - theirs.count;
     const hash = (ours.hash ^ theirs.hash) >>> 0;
@@ -188,13 +183,13 @@ export class Quiescence {
     const isEqual = count === 0 && hash === 0;
     // Count a difference at most once per round trip: ignore it until the peer has received the heartbeat that this broker sent after the
     // previous difference. A slow peer's heartbeats arrive all at once, and do not reflect the groups that woke here.
-    if (!isEqual && heardSeq !== undefined && heardSeq > 0 && heardSeq < (before?.seq ?? 0)) return false;
+    if (!isEqual && heardSeq > 0 && heardSeq < (before?.seq ?? 0)) return false;
     this.#mismatches.delete(broker);
     if (isEqual) return false;
     const same = before?.count === count && before.hash === hash ? before.same + 1 : 1;
     const any = (before?.any ?? 0) + 1;
     const maxDifferent = Math.max(MAX_DIFFERENT, ours.count / GROUPS_PER_DIFFERENT);
-    if (same > (heardSeq === undefined ? MAX_SAME : MAX_SAME_ROUND_TRIPS) || any > maxDifferent) return true;
+    if (same > MAX_SAME || any > maxDifferent) return true;
     this.#mismatches.set(broker, { count, hash, same, any, seq: nextSeq });
     return false;
   }

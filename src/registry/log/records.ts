@@ -21,7 +21,6 @@
  *   {"keytype":"NOOP","magic":0,"lastVersionOf":S}                   {last}
  */
 import { fromBase64 } from '../../base/base64.ts';
-import { hex } from '../../base/bytes.ts';
 import { quoted } from '../../base/format-value.ts';
 import { Refusal } from '../errors.ts';
 import { Fields } from '../fields.ts';
@@ -83,7 +82,7 @@ export function decodeRecord(record: LogRecord): { readonly entry: RegistryRecor
 /** Returns the GUID from a record's `md5` field, or undefined if it has no valid one. */
 export function statedGuid({ md5 }: SchemaValue): string | undefined {
   const bytes = md5 === undefined ? undefined : fromBase64(md5);
-  return bytes?.length === 16 ? uuidOf(hex(bytes)) : undefined;
+  return bytes?.length === 16 ? uuidOf(bytes.toHex()) : undefined;
 }
 
 function valueFields(entry: RegistryRecord): object | undefined {

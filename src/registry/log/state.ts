@@ -233,7 +233,7 @@ class VersionIndex {
   }
 
   add(key: string, version: Version): void {
-    this.#sets.set(key, (this.#sets.get(key) ?? new Set<Version>()).add(version));
+    this.#sets.getOrInsertComputed(key, () => new Set<Version>()).add(version);
   }
 
   remove(key: string, version: Version): void {

@@ -1,5 +1,5 @@
 /** The content that an id identifies: a schema's text with its references, metadata and rules. */
-import { concat, hex } from '../../base/bytes.ts';
+import { concat } from '../../base/bytes.ts';
 import type { Fields } from '../fields.ts';
 import { type Metadata, readMetadata } from './metadata.ts';
 import { type Rule, type RuleSet, readRuleSet, rulesOf } from './rules.ts';
@@ -70,7 +70,7 @@ export function computeGuid({ schema, references, metadata, ruleSet }: Content, 
   if (metadata !== undefined)
     parts.push(encoder.encode(['\x01', flat(metadata.tags), flat(metadata.properties), metadata.sensitive].flat().join('')));
   if (ruleSet !== undefined) parts.push(encoder.encode(['\x01', ...rulesOf(ruleSet).map(flatRule), ruleSet.enableAt].join('')));
-  return uuidOf(hex(md5(concat(parts))));
+  return uuidOf(md5(concat(parts)).toHex());
 }
 
 /** 32 hexadecimal digits as a UUID. */

@@ -2,7 +2,6 @@
  * Finds the version that has a schema, regardless of how its text is formatted. Another registry may have stored it in a different
  * canonical form.
  */
-import { hex } from '../../base/bytes.ts';
 import { Refusal } from '../errors.ts';
 import type { RegistryState, Version } from '../log/state.ts';
 import { qualified } from '../names.ts';
@@ -60,8 +59,7 @@ export class Matcher {
   }
 
   async #storedDigest(state: RegistryState, version: Version, form: Form, isInlined: boolean): Promise<string> {
-    const digests = this.#digests.get(version) ?? new Map<string, string>();
-    this.#digests.set(version, digests);
+    const digests = this.#digests.getOrInsertComputed(version, () => new Map<string, string>());
     const key = `${form} ${isInlined}`;
     const known = digests.get(key);
     if (known !== undefined) return known;
@@ -79,7 +77,7 @@ export class Matcher {
   }
 
   #digestOf(text: string): string {
-    return hex(this.#md5(encoder.encode(text)));
+    return this.#md5(encoder.encode(text)).toHex();
   }
 }
 

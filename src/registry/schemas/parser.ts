@@ -111,9 +111,7 @@ export class Parser {
   }
 
   #serialOf(content: Content): number {
-    const serial = this.#serials.get(content) ?? ++this.#lastSerial;
-    this.#serials.set(content, serial);
-    return serial;
+    return this.#serials.getOrInsertComputed(content, () => ++this.#lastSerial);
   }
 }
 

@@ -105,8 +105,7 @@ export class ValidatedSchema {
 
   /** Returns a text form of the schema, and caches it. Unknown formats are not cached, because a caller can name any number of them. */
   async #text(key: string, request: SchemaRequest): Promise<string | undefined> {
-    const pending = this.#texts.get(key) ?? this.#request(request).then(({ text }) => text);
-    this.#texts.set(key, pending);
+    const pending = this.#texts.getOrInsertComputed(key, () => this.#request(request).then(({ text }) => text));
     let text: string | undefined;
     try {
       text = await pending;

@@ -109,9 +109,7 @@ class TypeParser {
       if (branch === undefined || branch.kind === 'union') return refuse(path, 'a union must not hold another union directly');
       if (positions.has(labelOf(branch))) refuse(path, `the union has ${labelOf(branch)} twice`);
       positions.set(labelOf(branch), at);
-      const alike = byShape.get(shapes[branch.kind]) ?? [];
-      alike.push(at);
-      byShape.set(shapes[branch.kind], alike);
+      byShape.getOrInsert(shapes[branch.kind], []).push(at);
       return branch;
     });
     return { kind: 'union', branches, positions, byShape };

@@ -98,7 +98,7 @@ export class Documents {
     const resource: Resource = { node, base, anchors: new Map(), document: { draft: draftOf(node) ?? inherited, known: new Map() } };
     this.#index(node, resource, 0);
     const identified = (node instanceof Map ? this.#resources.get(node) : undefined) ?? resource;
-    if (!resource.document.known.has(base)) resource.document.known.set(base, identified);
+    resource.document.known.getOrInsert(base, identified);
     return identified;
   }
 

@@ -68,8 +68,7 @@ class SchemaParser {
     if (typeof node === 'boolean') return node ? EVERYTHING : NOTHING;
     const draft = node instanceof Map ? this.#documents.draftAt(node) : undefined;
     if (!(node instanceof Map) || draft === undefined) return expected(path, 'a schema: an object, true or false', node);
-    const site = this.#sites.get(node) ?? { node, draft, path, schema: { id: ++lastId, types: ANY_TYPE } };
-    this.#sites.set(node, site);
+    const site = this.#sites.getOrInsertComputed(node, () => ({ node, draft, path, schema: { id: ++lastId, types: ANY_TYPE } }));
     return site.schema;
   }
 

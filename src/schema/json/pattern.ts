@@ -35,9 +35,7 @@ export class Patterns {
   }
 
   of(source: string): Pattern {
-    const pattern = this.#bySource.get(source) ?? new Pattern(source, this.#budget, this.#re2());
-    this.#bySource.set(source, pattern);
-    return pattern;
+    return this.#bySource.getOrInsertComputed(source, () => new Pattern(source, this.#budget, this.#re2()));
   }
 
   /** Describes the first pattern that cannot run, if there is one. */

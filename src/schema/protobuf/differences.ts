@@ -88,9 +88,7 @@ class Comparison {
 
   #pair(reader: DescMessage, writer: DescMessage, path: string): MessagePair {
     const key = `${reader.typeName} ${writer.typeName}`;
-    const pair = this.#pairs.get(key) ?? { reader, writer, path, uses: [] };
-    this.#pairs.set(key, pair);
-    return pair;
+    return this.#pairs.getOrInsertComputed(key, () => ({ reader, writer, path, uses: [] }));
   }
 
   #messages(pair: MessagePair): void {

@@ -48,9 +48,7 @@ export class ProtobufSchema implements ParsedSchema {
   }
 
   #text(style: Style | 'serialized'): string {
-    const text = this.#texts.get(style) ?? (style === 'serialized' ? this.#serialize() : this.#print(style));
-    this.#texts.set(style, text);
-    return text;
+    return this.#texts.getOrInsertComputed(style, () => (style === 'serialized' ? this.#serialize() : this.#print(style)));
   }
 
   #serialize(): string {

@@ -37,8 +37,7 @@ function decodeFields(file: ProtoFile, type: Definition, bytes: Uint8Array, dept
       reader.skip(wireType, number);
       continue;
     }
-    const values = found.get(field) ?? [];
-    found.set(field, values);
+    const values = found.getOrInsert(field, []);
     if (field.type?.kind === 'message') values.push(messageBytes(reader, number, wireType));
     else if (wireType === wireTypeOf(field.proto.type)) values.push(decodeScalar(reader, field));
     else if (wireType === WireType.LengthDelimited && isPackable(field.proto.type))

@@ -72,7 +72,7 @@ export class Symbols {
     };
     const defineMember = (owner: Definition, member: Definition, number: number) => {
       owner.members ??= new Map();
-      if (!owner.members.has(number)) owner.members.set(number, member);
+      owner.members.getOrInsert(number, member);
     };
     const defineTypes = (scope: Definition, messages: readonly DescriptorProto[], owner: DescriptorProto | FileDescriptorProto) => {
       for (const message of messages) {

@@ -47,7 +47,7 @@ export class MemoryTopics implements Topics {
   async require(): Promise<void> {}
 
   async create({ name, partitions = 1 }: NewTopic): Promise<void> {
-    if (!this.#partitions.has(name)) this.#partitions.set(name, partitions);
+    this.#partitions.getOrInsert(name, partitions);
   }
 
   async delete(topic: string): Promise<void> {

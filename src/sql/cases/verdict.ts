@@ -1,5 +1,4 @@
 /** Compares the records that a SQL test case expects with those that its queries wrote. */
-import { toBase64 } from '../../base/base64.ts';
 import { type JsonNode, JsonNumber, printJson } from '../../base/json/tree.ts';
 import { Decimal } from '../../values/decimal.ts';
 import type { CaseRecord } from './case-file.ts';
@@ -32,7 +31,7 @@ export function jsonOf({ topic, key, value, timestamp, window, headers }: CaseRe
     value,
     timestamp: timestamp === undefined ? undefined : number(timestamp),
     window: window && object({ start: number(window.start), end: number(window.end), type: window.type }),
-    headers: headers?.map((header) => object({ KEY: header.key, VALUE: header.value && toBase64(header.value) })),
+    headers: headers?.map((header) => object({ KEY: header.key, VALUE: header.value?.toBase64() ?? null })),
   });
 }
 

@@ -1,7 +1,7 @@
 /**
  * All streams, tables, types and persistent queries. The catalog is a map from keys to JSON, so a compacted topic can hold it:
  *
- *   source/NAME   { version: 1, source }: see `fence`
+ *   source/NAME   { version: 1, source }
  *   type/NAME     { version: 1, type, owner }: earlier releases stored no owner
  *   query/ID      { version: 1, query }
  *   result/TOPIC  { version: 1, span }: where the last query that has ended wrote a table's topic
@@ -17,7 +17,6 @@ import { SqlError, suggestion } from '../errors.ts';
 import type { Plan } from '../plan/steps.ts';
 import type { Name } from '../syntax/tree.ts';
 import type { SqlType } from '../types.ts';
-import { isOfFirstFormat } from './first-format.ts';
 import type { Source } from './source.ts';
 
 /** The user for whom a statement or a query acts. */
@@ -58,10 +57,7 @@ export interface PersistentQuery {
   /** How often OR REPLACE or a new owner has changed the query. */
   readonly revision: number;
   readonly owner: Owner;
-  /**
-   * A copy of `owner` that includes its stamp, which tells the user's account from a later one with the same name. The stored `owner` has
-   * no stamp. `ownerIn` combines them, so in a `Catalog`, `owner` has the stamp as well.
-   */
+  /** Where earlier releases stored the owner with its stamp. In a `Catalog`, `owner` has the stamp. */
   readonly stampedOwner?: Owner | undefined;
   readonly isPaused: boolean;
   /**
@@ -85,11 +81,7 @@ export interface PersistentQuery {
   readonly isRedacted?: boolean;
 }
 
-/**
- * A stream or table as the catalog stores it. If older workers must not use it, `topic` is a placeholder and the real topic is in one of
- * the two extra fields (see `fence`). `topicWithNullKey` also hides it from workers that run plans of version 2, which know only
- * `actualTopic`.
- */
+/** A stream or table as the catalog stores it. Earlier releases put a placeholder in `topic`, and the topic in one of the other fields. */
 type StoredSource = Source & { readonly actualTopic?: string; readonly topicWithNullKey?: string };
 
 /**
@@ -109,33 +101,21 @@ export type CatalogEntry = { readonly version: 1 } & (
 export type CatalogEdit = readonly [key: string, entry: CatalogEntry | null];
 
 export const edits = {
-  source: (name: string, source: Source | null): CatalogEdit => [`source/${name}`, source && { version: 1, source: fence(source) }],
+  source: (name: string, source: Source | null): CatalogEdit => [`source/${name}`, source && { version: 1, source }],
   type: (name: string, type: SqlType | null, owner?: string): CatalogEdit => [`type/${name}`, type && { version: 1, type, owner }],
   query: (id: string, query: PersistentQuery | null): CatalogEdit => [`query/${id}`, query && { version: 1, query: toStoredQuery(query) }],
   resultSpan: (topic: string, span: ResultSpan | null): CatalogEdit => [`result/${topic}`, span && { version: 1, span }],
   counter: (queries: number): CatalogEdit => ['counter', { version: 1, queries }],
 };
 
-/**
- * Returns the form in which a source is stored, so that older workers cannot misuse it. They would misread a source that has newer types or
- * fields. Making the entry unreadable would not help, because they would then treat the source's name as an undeclared topic. So such a
- * source is stored with the name of an internal topic, on which an older worker refuses every statement.
- */
-const fence = byIdentity((source: Source): StoredSource => {
-  if (isOfFirstFormat(source)) return source;
-  const hidden = { ...source, topic: '__flotilla_upgrade_this_worker' };
-  return source.hasNullKey ? { ...hidden, topicWithNullKey: source.topic } : { ...hidden, actualTopic: source.topic };
-});
-
-const unfence = byIdentity((stored: StoredSource): Source => {
+const fromStoredSource = byIdentity((stored: StoredSource): Source => {
   const { topicWithNullKey, actualTopic = topicWithNullKey, ...source } = stored;
   return actualTopic === undefined ? stored : { ...source, topic: actualTopic };
 });
 
 export function toStoredQuery(query: PersistentQuery): PersistentQuery {
-  const { stamp, ...owner } = query.owner;
   const uncopiedTopic = query.isPaused ? query.uncopiedTopic : undefined;
-  return { ...query, owner, stampedOwner: stamp === undefined ? undefined : query.owner, uncopiedTopic };
+  return { ...query, stampedOwner: undefined, uncopiedTopic };
 }
 
 /** Whether the query is the one that defines its target now. */
@@ -165,7 +145,7 @@ export class Catalog {
 
   constructor(entries: Iterable<readonly [string, CatalogEntry]>) {
     for (const [key, entry] of entries) {
-      if ('source' in entry) this.sources.set(entry.source.name, unfence(entry.source));
+      if ('source' in entry) this.sources.set(entry.source.name, fromStoredSource(entry.source));
       else if ('type' in entry) {
         this.types.set(key.slice('type/'.length), entry.type);
         this.typeOwners.set(key.slice('type/'.length), entry.owner);

@@ -43,7 +43,7 @@ import { prepareOwnerChange } from './owners.ts';
 import { PersistentQueries } from './persistent.ts';
 import { preparePrint } from './print.ts';
 import { ProcessingLog } from './processing-log.ts';
-import { createDataSource, preparePull, readsOnlyState } from './pull.ts';
+import { createDataSource, preparePull, readsOnlyState, refuseFailedSources } from './pull.ts';
 import { preparePush } from './push.ts';
 import { fetchStatuses } from './statuses.ts';
 import { ClusterTopics } from './topics.ts';
@@ -333,6 +333,7 @@ export class SqlEngine {
         context = this.#contextOf(call);
         plan = await planPull(query, context);
       }
+      refuseFailedSources(plan, context, warnings);
       if (call.script !== undefined) this.#lookups.remember(call.script, plan, context.catalog);
       return preparePull(plan, createDataSource(this.#parts, context.catalog, slot), slot, warnings);
     };

@@ -67,6 +67,7 @@ export class Lookups {
     const rights = topics.rightsOf(caller);
     const mayRead = rights.isConfirmed('read', 'topic', topic) && rights.isConfirmed('describe', 'topic', topic);
     if (table === undefined || !mayRead || !topics.known.has(topic) || this.#mayHideTopic(lookup.source, caller)) return undefined;
+    if (warnings.failureOf(lookup.source) !== undefined) return undefined;
     const id = this.#open.beginLookup();
     const query = { id, kind: 'pull', columns, failures: () => NO_FAILURES, warnings: () => warnings.of(lookup.source) } as const;
     try {

@@ -8,7 +8,7 @@ import type { ClusterTopics } from './topics.ts';
 
 /**
  * Returns the change that gives a query a new owner. The query keeps its application, and with it its state and offsets. The new revision
- * restarts the query, also on workers of older releases.
+ * restarts the query.
  */
 export async function prepareOwnerChange(
   id: string,

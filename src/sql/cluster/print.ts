@@ -1,7 +1,7 @@
 /**
  * Runs the PRINT statement, which shows any record as text. A record is decoded with its schema from the registry, or else shown as it is.
  */
-import { hex, viewOf } from '../../base/bytes.ts';
+import { viewOf } from '../../base/bytes.ts';
 import { BoundedCache } from '../../base/cache.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import type { SourceRecord } from '../../streams/topology/node.ts';
@@ -113,7 +113,7 @@ class Printer {
       // The bytes are not text, or only look as if they had a schema id. They are printed as a number or in hex below.
     }
     const view = viewOf(bytes);
-    return bytes.length === 4 ? String(view.getInt32(0)) : bytes.length === 8 ? String(view.getBigInt64(0)) : `0x${hex(bytes)}`;
+    return bytes.length === 4 ? String(view.getInt32(0)) : bytes.length === 8 ? String(view.getBigInt64(0)) : `0x${bytes.toHex()}`;
   }
 }
 

@@ -2,7 +2,6 @@
  * Defines the stream of ksqlDB's processing log, and formats its records. A record has no key. Its JSON value has a `message` struct with
  * one field for each of five kinds of error, of which one is set.
  */
-import { toBase64 } from '../../base/base64.ts';
 import { badRecordCause, incidentOf, KEYLESS_RECORD, shortMessageOf } from '../../streams/task/losses.ts';
 import { dataOf, type Failure } from '../../streams/task/policy.ts';
 import { utf8Bytes } from '../../values/primitives.ts';
@@ -103,7 +102,7 @@ export function entryText(entry: ProcessingEntry, queryId: string, time: number,
     threadName,
     errorMessage: detail ?? summary,
     record: record && lenientText(record),
-    recordB64: record && toBase64(record),
+    recordB64: record ? record.toBase64() : record,
     cause: place?.offset === undefined ? [] : [`The record at offset ${place.offset} of partition ${place.partition} of ${place.topic}.`],
   };
   const fields = Object.fromEntries(PARTS[part].map((name) => [name, values[name] ?? null]));

@@ -6,8 +6,11 @@ import { nextTurn } from '../../streams/runtime/wakeup.ts';
 import type { Catalog } from '../catalog/catalog.ts';
 import type { PullDataSource } from '../pull/data.ts';
 import type { PullPlan, PullRun } from '../pull/query.ts';
+import { dialectOf, type StatementContext } from '../statements/context.ts';
+import { ON_ERROR } from '../statements/settings.ts';
 import type { Query } from '../syntax/tree.ts';
 import { queriesIn } from '../syntax/walk.ts';
+import { skipsFailures } from '../topology/error-policy.ts';
 import type { ResultBatch } from './calls.ts';
 import type { PreparedQuery, QuerySlot } from './open-queries.ts';
 import type { PersistentQueries } from './persistent.ts';
@@ -27,6 +30,13 @@ export function readsOnlyState(root: Query, catalog: Catalog, persistent: Persis
   return [root, ...queriesIn(root)]
     .flatMap(({ from, joins }) => [from, ...joins.map(({ right }) => right)])
     .every((item) => item?.kind !== 'source' || persistent.storedTable(catalog, item.name) !== undefined);
+}
+
+/** @throws FlotillaError QUERY_FAILED if a query that feeds one of the plan's tables has failed, unless the session skips failures */
+export function refuseFailedSources({ sources }: PullPlan, context: StatementContext, warnings: SourceWarnings): void {
+  const [failure] = sources.flatMap((source) => warnings.failureOf(source) ?? []);
+  if (failure === undefined || skipsFailures(dialectOf(context).name, context.settings)) return;
+  throw new FlotillaError('QUERY_FAILED', `${failure} To read its last rows, first run SET '${ON_ERROR}' = 'skip'.`);
 }
 
 export function createDataSource(

@@ -9,7 +9,8 @@ import { loaderOf } from '../../streams/topology/plan.ts';
 import type { Host } from '../functions/definition.ts';
 import { FieldNotes } from '../guess/notes.ts';
 import { type PushQueryPlan, planPushQuery } from '../plan/query.ts';
-import { PLAN_VERSION, type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { type Plan, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { withVersion } from '../plan/versions.ts';
 import { withLoadedLookups } from '../statements/backlog.ts';
 import type { StatementContext } from '../statements/context.ts';
 import { resolveQuery } from '../statements/resolve.ts';
@@ -63,7 +64,7 @@ export async function preparePush(
   const notes = new FieldNotes();
   const inputs = new PushInputs(root, await CapturedEnds.fetch(topics.site.client, root, context), catalogLog, slot);
   const building = { application: 'push', functions, host, registry: context.topics.registry, signal, notes, emit: results.add, onFailure };
-  const plan: Plan = { version: PLAN_VERSION, rules: 2, jsonKeyOrder: 'C', dialect: resolution.dialect.name, root, settings };
+  const plan: Plan = withVersion({ dialect: resolution.dialect.name, root, settings });
   const { definition } = await buildTopology(plan, { ...building, schemas: inputs });
   const isMerged = read.some((topic) => topics.partitionsOf(topic) > 1);
   const running = { partitionsOf: () => 1, nowMs: host.wallMs(), hasClock: true, isMerged, cacheBytes: CACHE_BYTES, written() {} };

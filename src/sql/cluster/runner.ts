@@ -11,6 +11,7 @@ import { StreamsInstance } from '../../streams/runtime/instance.ts';
 import { instanceSettings } from '../../streams/runtime/settings.ts';
 import type { Failure } from '../../streams/task/policy.ts';
 import { isCreator, type PersistentQuery } from '../catalog/catalog.ts';
+import { withStoredRules } from '../plan/versions.ts';
 import type { StoredTable } from '../pull/data.ts';
 import { buildTopology } from '../topology/build.ts';
 import type { CatalogControl } from './catalog-control.ts';
@@ -23,9 +24,9 @@ import type { LoggedQuery, ProcessingLog } from './processing-log.ts';
 import { QueryReports } from './query-reports.ts';
 import { requireAccess, topicAccessOf, watchAccess } from './rights.ts';
 import { openStoredTable } from './stored-tables.ts';
-import { openStoredView } from './stored-views.ts';
+import { holdsRows, openStoredView } from './stored-views.ts';
 import { repairTopic } from './topic-repair.ts';
-import { completeBuild } from './view-builds.ts';
+import { type BuildingInstance, completeBuild } from './view-builds.ts';
 import { watchInputIds } from './view-inputs.ts';
 
 const FIRST_RETRY_MS = 500;
@@ -143,6 +144,7 @@ export class Runner {
     await this.#inputs.check(signal);
     const registry = new Rights(site, owner).registry(signal);
     const onFailure = (failure: Failure) => this.#processingLog.rowFailed(this.#logged, failure);
+    let hasCaughtUp = false;
     const built = await buildTopology(plan, {
       application,
       queryId: this.query.id,
@@ -155,6 +157,7 @@ export class Runner {
       schemas: this.#inputs,
       onFailure,
       isLive: () => this.#isLive(),
+      hasCaughtUp: () => hasCaughtUp || this.#catalogLog.catalog.queries.get(this.query.id)?.build === undefined,
     });
     if (this.query.repair !== undefined)
       return repairTopic({ site, catalogLog: this.#catalogLog }, this.query, { built, registry, signal });
@@ -167,7 +170,7 @@ export class Runner {
     await using instance = await StreamsInstance.start(definition, client, platform, settings, signal);
     instance.ended.catch(() => {});
     if (signal.aborted) return;
-    const { view, sink } = plan;
+    const { view, sink } = withStoredRules(plan);
     const table =
       view && sink ? openStoredView(definition, instance.asker, sink, view, host) : openStoredTable(built, instance.asker, sink);
     this.running = { instance, table };
@@ -175,13 +178,19 @@ export class Runner {
       abortable(instance.ended, stop).then(() => {
         throw new Error("The worker's client is closed.");
       });
-    const isRunning = () => instance.tasks.length > 0 && instance.tasks.every(({ state }) => state !== 'restoring');
+    const building: BuildingInstance = {
+      isRunning: () => instance.tasks.length > 0 && instance.tasks.every(({ state }) => state !== 'restoring'),
+      onCaughtUp() {
+        hasCaughtUp = true;
+      },
+      holdsRows: (stop) => holdsRows(definition, instance.asker, stop),
+    };
     const jobs = [
       untilEnded,
       (stop: AbortSignal) => watchAccess(site, owner, access, stop),
       (stop: AbortSignal) => this.#watchHealth(instance, stop),
       (stop: AbortSignal) => this.#inputs.follow(stop),
-      (stop: AbortSignal) => completeBuild({ site, catalogLog: this.#catalogLog }, this.query, isRunning, stop),
+      (stop: AbortSignal) => completeBuild({ site, catalogLog: this.#catalogLog }, this.query, building, stop),
     ];
     if (view !== undefined) jobs.push((stop) => watchInputIds(site, this.query, stop));
     await runTogether(jobs, signal);

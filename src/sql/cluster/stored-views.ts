@@ -9,6 +9,7 @@ import type { StoredRow, StoredTable } from '../pull/data.ts';
 import { valuesOfKey } from '../topology/keys.ts';
 import type { Row } from '../types.ts';
 import type { ViewPlan } from '../views/plan/steps.ts';
+import { HELD_COUNTER } from '../views/run/held-rows.ts';
 import { keyIdOf, recordKeysOf } from '../views/run/record-keys.ts';
 import { copiesOf, type ResultRows } from '../views/run/result-rows.ts';
 import { RESULT_STORE } from '../views/run/topology.ts';
@@ -49,4 +50,16 @@ export function openStoredView(definition: Definition, asker: Asker, view: Sourc
       if (batch.length > 0) yield batch;
     },
   };
+}
+
+/** Whether a task of the view holds back a row that has failed. */
+export async function holdsRows({ topology }: Definition, asker: Asker, signal: AbortSignal): Promise<boolean> {
+  for (const { name: store, layout } of topology.nodes) {
+    if (store === undefined || layout === undefined) continue;
+    for (let partition = 0; partition < asker.partitioningOf(store).partitions; partition++) {
+      const [entry] = await asker.ask({ type: 'counter', id: HELD_COUNTER, store, partition }, { signal });
+      if (Number(entry?.[1] ?? 0) > 0) return true;
+    }
+  }
+  return false;
 }

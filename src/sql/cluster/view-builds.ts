@@ -31,29 +31,40 @@ interface WaitDependencies extends BuildDependencies {
   };
 }
 
+/** What a build needs of its query's instance on this worker. */
+export interface BuildingInstance {
+  /** Whether this worker's tasks have started. */
+  isRunning(): boolean;
+  /** Called when the query has processed the records that its inputs had. The rows that it holds back can stop it from then on. */
+  onCaughtUp(): void;
+  holdsRows(signal: AbortSignal): Promise<boolean>;
+}
+
 function isFilling(catalog: Catalog, name: string): boolean {
   return catalog.creatorOf(name)?.build === 'filling';
 }
 
 /**
- * Waits until the query has processed all records that its inputs have now, and then ends its build in the catalog. Every worker that
- * runs the query does this, and the first one stores the change. `isRunning` says whether this worker's tasks have started.
+ * Waits until the query has processed all records that its inputs have now, and holds back no failed row. Then ends its build in the
+ * catalog. Every worker that runs the query does this, and the first one stores the change.
  */
 export async function completeBuild(
   { site, catalogLog }: BuildDependencies,
   query: PersistentQuery,
-  isRunning: () => boolean,
+  instance: BuildingInstance,
   signal: AbortSignal,
 ): Promise<void> {
   const { client, environment, log } = site;
   const isBuilding = () => !signal.aborted && catalogLog.catalog.queries.get(query.id)?.build !== undefined;
   const upstream = new Upstream(client, environment, () => [query.application]);
   const hasFillingInput = () => query.sources.some((name) => isFilling(catalogLog.catalog, name));
-  while (isBuilding() && (!isRunning() || hasFillingInput())) await pause(environment, POLL_MS, signal);
+  while (isBuilding() && (!instance.isRunning() || hasFillingInput())) await pause(environment, POLL_MS, signal);
   while (isBuilding()) {
     try {
       await pause(environment, FIRST_COMMIT_MS, signal);
       await upstream.flushed(query.target, signal);
+      instance.onCaughtUp();
+      if (await instance.holdsRows(signal)) continue;
       const { edits } = await catalogLog.change(async (catalog) => ({ edits: finishBuild(catalog, query) }), signal);
       if (edits.length > 0) log.info('sql.view-built', { query: query.id, view: query.target });
       return;

@@ -23,6 +23,11 @@ interface WarningDependencies {
   readonly persistent: PersistentQueries;
 }
 
+interface SourceState {
+  readonly warnings: readonly QueryWarning[];
+  readonly failure: string | undefined;
+}
+
 /** The longest time for which warnings are cached. A failure can expire by its age, without any change in the logs. */
 const KEEP_MS = 5_000;
 const VIEW_LOSS_ADVICE =
@@ -35,13 +40,22 @@ const STATES = { PAUSED: 'is paused', ERROR: 'has failed', RUNNING: undefined };
  */
 export class SourceWarnings {
   readonly #parts: WarningDependencies;
-  #cache = { version: -1, bySource: new WeakMap<Source, readonly QueryWarning[]>() };
+  #cache = { version: -1, bySource: new WeakMap<Source, SourceState>() };
 
   constructor(parts: WarningDependencies) {
     this.#parts = parts;
   }
 
   of(source: Source): readonly QueryWarning[] {
+    return this.#stateOf(source).warnings;
+  }
+
+  /** Returns a sentence if the source is a table whose rows are out of date because a query has failed. */
+  failureOf(source: Source): string | undefined {
+    return this.#stateOf(source).failure;
+  }
+
+  #stateOf(source: Source): SourceState {
     const { site, catalogLog, failures, incidents } = this.#parts;
     // The cache's version is the sum of the logs' versions and a time period. None of them ever decreases, so the sum changes whenever one
     // does.
@@ -66,7 +80,7 @@ export class SourceWarnings {
     return Object.values(losses).some((loss) => (loss?.count ?? 0) > 0) ? 'incomplete' : 'sound';
   }
 
-  #find({ name, topic }: Source): QueryWarning[] {
+  #find({ name, topic, kind }: Source): SourceState {
     const { catalogLog, persistent, incidents } = this.#parts;
     const { sources, queries } = catalogLog.catalog;
     const writing = [...queries.values()].filter(({ build }) => build !== 'replacing');
@@ -85,6 +99,9 @@ export class SourceWarnings {
         .map((query) => `${subjectOf(query)} ${STATES[persistent.stateOf(query)]}`),
       ...ended.map((each) => `${each.topic === topic ? 'its query' : 'a query upstream'} was terminated`),
     ];
+    const failed = feeding.find((query) => kind === 'TABLE' && persistent.stateOf(query) === 'ERROR');
+    const advice = failed && isOwn(failed) ? `EXPLAIN ${failed.id} says why.` : 'SHOW QUERIES lists it.';
+    const failure = failed && `${name} is out of date, because ${subjectOf(failed)} has failed. ${advice}`;
     const warnings: QueryWarning[] = [];
     if (stopped !== undefined) warnings.push({ kind: 'stopped', message: `${name} may be out of date, because ${stopped}.` });
     const filling = feeding.find(({ build }) => build === 'filling');
@@ -105,9 +122,10 @@ export class SourceWarnings {
       if (count === 0) continue;
       const values = losses.skipped === undefined ? '' : ' That includes records of which only a value failed, and is null.';
       const what = `${subjectOf(query)} has skipped or lost ${isOwn(query) ? many(count, 'record') : 'records'}`;
-      const advice = isOwn(query) && query.plan.view !== undefined ? VIEW_LOSS_ADVICE : '';
-      return [...warnings, { kind: 'incomplete', message: `${name} may be incomplete, because ${what}.${values}${advice}` }];
+      const remedy = isOwn(query) && query.plan.view !== undefined ? VIEW_LOSS_ADVICE : '';
+      warnings.push({ kind: 'incomplete', message: `${name} may be incomplete, because ${what}.${values}${remedy}` });
+      break;
     }
-    return warnings;
+    return { warnings, failure };
   }
 }

@@ -31,9 +31,7 @@ const built = new Map<RegExp, TextRules>();
 export function mysqlCollation(name: string): TextRules | undefined {
   const [names, build] = COLLATIONS.find(([each]) => each.test(name)) ?? [];
   if (names === undefined || build === undefined) return undefined;
-  const rules = built.get(names) ?? build();
-  built.set(names, rules);
-  return rules;
+  return built.getOrInsertComputed(names, build);
 }
 
 /** Returns the text without the spaces at its end. */

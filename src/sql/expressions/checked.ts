@@ -112,6 +112,7 @@ export interface CheckedOperation {
  *   -> ->> #> #>>       JSON and the steps into it
  *   canonical           an equal value, spelled as `canonical.ts` says
  *   exact               the text of a captured time or interval, as the node's type; fails if that loses a digit
+ *   matchKey            a number as the node's type, or null if no value of that type equals it
  *   widen, narrow       a real as a DOUBLE, and the reverse, as `reals.ts` says
  *   sixDigits           a real as the DOUBLE with the digits that its cast to NUMERIC keeps
  *   without             JSON and a key or a position
@@ -123,7 +124,8 @@ export interface CheckedStandard {
   readonly operator:
     | ('value' | 'and' | 'or' | 'not' | 'isTrue' | 'isFalse' | Comparison | 'between' | 'symmetric' | 'in' | 'any' | 'all' | 'rows')
     | ('like' | 'ilike' | Arithmetic | 'minus' | '&' | '|' | '#' | '<<' | '>>' | '||' | 'cast' | 'json' | 'instant' | 'canonical')
-    | ('->' | '->>' | '#>' | '#>>' | 'without' | 'position' | 'item' | 'slice' | 'document' | 'exact' | 'widen' | 'narrow' | 'sixDigits');
+    | ('->' | '->>' | '#>' | '#>>' | 'without' | 'position' | 'item' | 'slice' | 'document' | 'exact' | 'widen' | 'narrow' | 'sixDigits')
+    | 'matchKey';
   readonly type: SqlType;
   readonly args: readonly Checked[];
 }

@@ -125,14 +125,17 @@ function mapEquality(type: MapType): (a: ValueMap, b: ValueMap) => boolean {
   return (a, b) => a.size === b.size && [...a].every(([key, value]) => b.has(key) && isEqual(value, b.get(key) as Value));
 }
 
-/** Returns the function that maps a value to a key for a Map or a Set. Two values have the same key exactly if {@link equalityOf} holds. */
-export function identityOf(type: SqlType): (value: Value) => Identity {
+/**
+ * Returns the function that maps a value to a key for a Map or a Set. Two values have the same key exactly if {@link equalityOf} holds,
+ * except that -0 has the key of 0 with `mergesZeros`.
+ */
+export function identityOf(type: SqlType, mergesZeros = false): (value: Value) => Identity {
   // A Map treats -0 and 0 as the same key, so -0 gets a key of its own.
-  if (type.kind === 'DOUBLE') return (value) => (Object.is(value, -0) ? '-0' : (value as Identity));
+  if (type.kind === 'DOUBLE' && (!mergesZeros || type.hasSignedZero)) return (value) => (Object.is(value, -0) ? '-0' : (value as Identity));
   if (heldTime(type) !== undefined) return timeIdentity;
   const { identity: ofText } = rulesOf(type);
   if (ofText === undefined && (type.kind === 'STRING' || isPrimitive(type))) return (value) => value as Identity;
-  const identity = ofText ?? objectIdentity(type);
+  const identity = ofText ?? objectIdentity(type, mergesZeros);
   return (value) => (value === null ? null : identity(value as never));
 }
 
@@ -142,7 +145,7 @@ function timeIdentity(text: Value): Identity {
   return typeof time === 'number' ? time : String(time);
 }
 
-function objectIdentity(type: SqlType): (value: never) => Identity {
+function objectIdentity(type: SqlType, mergesZeros: boolean): (value: never) => Identity {
   switch (type.kind) {
     case 'DECIMAL':
       return (decimal: Decimal) => decimal.unscaled;
@@ -153,17 +156,17 @@ function objectIdentity(type: SqlType): (value: never) => Identity {
     case 'JSON':
       return jsonIdentity;
     case 'ARRAY': {
-      const part = identityEncoderFor(type.element);
+      const part = identityEncoderFor(type.element, mergesZeros);
       return (items: Value[]) => items.map(part).join('');
     }
     case 'MAP': {
-      const keyPart = identityEncoderFor(type.key);
-      const valuePart = identityEncoderFor(type.value);
+      const keyPart = identityEncoderFor(type.key, mergesZeros);
+      const valuePart = identityEncoderFor(type.value, mergesZeros);
       const entriesOf = (map: ValueMap) => Array.from(map, ([key, value]) => keyPart(key) + valuePart(value));
       return (map: ValueMap) => entriesOf(map).sort().join('');
     }
     case 'STRUCT': {
-      const fields = type.fields.map(({ name, type }) => ({ name, part: identityEncoderFor(type) }));
+      const fields = type.fields.map(({ name, type }) => ({ name, part: identityEncoderFor(type, mergesZeros) }));
       return (struct: Struct) => fields.map(({ name, part }) => part(struct[name] as Value)).join('');
     }
     default:
@@ -172,8 +175,8 @@ function objectIdentity(type: SqlType): (value: never) => Identity {
 }
 
 /** Returns the function that encodes one item of a container's identity. The length prefix keeps adjacent items from running together. */
-function identityEncoderFor(type: SqlType): (value: Value) => string {
-  const identity = identityOf(type);
+function identityEncoderFor(type: SqlType, mergesZeros: boolean): (value: Value) => string {
+  const identity = identityOf(type, mergesZeros);
   return (value) => {
     if (value === null) return '-';
     const text = String(identity(value));

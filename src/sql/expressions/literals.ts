@@ -1,5 +1,5 @@
 /** Literals: their types, and how a plan holds their values. */
-import { fromBase64, toBase64 } from '../../base/base64.ts';
+import { fromBase64 } from '../../base/base64.ts';
 import { parseInteger } from '../../java/numbers.ts';
 import { Decimal, MAX_DIGITS } from '../../values/decimal.ts';
 import { isInteger } from '../../values/scalars.ts';
@@ -18,7 +18,7 @@ function storedOf(value: Value): CheckedLiteral['value'] {
   if (value === null || typeof value === 'boolean') return value;
   if (Object.is(value, -0)) return '-0';
   if (typeof value === 'number' && Number.isFinite(value)) return value;
-  return value instanceof Uint8Array ? toBase64(value) : String(value);
+  return value instanceof Uint8Array ? value.toBase64() : String(value);
 }
 
 export function valueOfLiteral({ type, value }: CheckedLiteral): Value {

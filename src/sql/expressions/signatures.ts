@@ -27,9 +27,7 @@ const parsed = new Map<string, Signature>();
 
 /** Parses a signature, and caches the result. @throws InvariantError if the text is malformed. */
 export function parseSignature(text: string): Signature {
-  const signature = parsed.get(text) ?? new SignatureReader(text).whole();
-  parsed.set(text, signature);
-  return signature;
+  return parsed.getOrInsertComputed(text, () => new SignatureReader(text).whole());
 }
 
 /** Returns a pattern for each argument, or undefined if the signature does not take that many. */

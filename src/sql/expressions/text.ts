@@ -1,6 +1,4 @@
 /** Values as text, as CAST to STRING writes them. */
-import { toBase64 } from '../../base/base64.ts';
-import { hex } from '../../base/bytes.ts';
 import { doubleText } from '../../java/numbers.ts';
 import type { SqlType, Struct, Value } from '../types.ts';
 import type { ValueMap } from './compare.ts';
@@ -29,7 +27,7 @@ function writerOf(type: SqlType): (value: never) => string {
     case 'INTERVAL':
       return intervalText;
     case 'BYTES':
-      return toBase64;
+      return (bytes: Uint8Array) => bytes.toBase64();
     case 'DATE':
       return dateText;
     case 'TIME':
@@ -70,7 +68,7 @@ function standardWriterOf(type: SqlType): (value: never) => string {
     case 'BYTES':
       return (bytes: Uint8Array) => {
         checkLength(2 * bytes.length);
-        return `\\x${hex(bytes)}`;
+        return `\\x${bytes.toHex()}`;
       };
     case 'TIME':
       return hoursText;

@@ -1,5 +1,4 @@
 /** The format JSON_SR, by the rules of Confluent's converter, through which ksqlDB reads and writes it. */
-import { toBase64 } from '../../base/base64.ts';
 import { type JsonNode, printJson } from '../../base/json/tree.ts';
 import type { SchemaSource } from '../../schema/types.ts';
 import type { Decimal } from '../../values/decimal.ts';
@@ -73,7 +72,7 @@ function isPlain(type: StoredType): boolean {
 
 function writeStyle(type: StoredType, usual: JsonWriter): JsonWriter {
   if (type.form === 'json') return (json) => printJson(json as JsonNode);
-  if (type.form === 'base64') return (decimal) => `"${toBase64((decimal as Decimal).toBytes())}"`;
+  if (type.form === 'base64') return (decimal) => `"${(decimal as Decimal).toBytes().toBase64()}"`;
   if (type.kind === 'MAP' && type.form === 'entries') {
     const key = jsonWriterOf(type.key, writeStyle);
     const item = jsonWriterOf(type.value, writeStyle);

@@ -1,6 +1,6 @@
 /** Parses and prints scalars for the text formats: BYTES as base64, and times as numbers. ISO times can be parsed too. */
 
-import { fromLenientBase64, toBase64 } from '../../base/base64.ts';
+import { fromLenientBase64 } from '../../base/base64.ts';
 import { DAY_MS, MAX_TIME_MS } from '../../java/calendar.ts';
 import { doubleText, parseFloating, parseInteger } from '../../java/numbers.ts';
 import { Decimal } from '../../values/decimal.ts';
@@ -99,7 +99,7 @@ const ISO_PARSERS: Readonly<Partial<Record<SqlType['kind'], (text: string) => nu
 
 const PRINTERS: Readonly<Partial<Record<SqlType['kind'], (value: never) => string>>> = {
   DOUBLE: quickDoubleText,
-  BYTES: toBase64,
+  BYTES: (bytes: Uint8Array) => bytes.toBase64(),
   NUMERIC: numericText,
   INTERVAL: intervalText,
 };

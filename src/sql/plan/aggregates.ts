@@ -1,6 +1,6 @@
 /** Plans GROUP BY, WINDOW and HAVING. */
 
-import { WINDOW_BOUNDS } from '../catalog/source.ts';
+import { columnsIn, WINDOW_BOUNDS } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { checkCondition } from '../expressions/check.ts';
 import { withClause } from '../expressions/check-aggregates.ts';
@@ -48,9 +48,9 @@ export function planGroups(query: Query, input: Relation, source: FieldScope, pl
     const keys = groups.keys.map((key, at) => canonicalKey(key, groupBy[at] as Expression));
     const keepsNullKeys = (planner.dialect.name === 'postgresql' && keys.length > 0) || undefined;
     const hasRows = isTable && keepsNullKeys ? checkCondition(hasRowsAt(query), groups, 'HAVING') : undefined;
-    // The input needs no repartitioning if it already has the GROUP BY keys. A grouping that keeps null keys always repartitions, because
-    // records without a key are spread over all partitions.
-    const stays = !isTable && !keepsNullKeys && keys.length > 0 && input.window === undefined && hasKey(input, keys);
+    // The input needs no repartitioning if it already has the GROUP BY keys.
+    const isOnKey = !isTable && keys.length > 0 && input.window === undefined && hasKey(input, keys);
+    const stays = isOnKey && (!keepsNullKeys || canGatherKeyless(input.step));
     const kept = stays ? input.placement : undefined;
     const calls = groups.aggregates.map(({ call, node }) => (node.isDistinct ? withClause(call, { isDistinct: true }) : call));
     const name = planner.nameOf('aggregate');
@@ -99,6 +99,16 @@ function itemNamedBy(key: Expression, query: Query, source: FieldScope): Express
   const isGroupedBy = ({ name }: ColumnReference) => query.groupBy.some((other) => other.kind === 'column' && other.name === name);
   const isBound = ({ name }: ColumnReference) => query.window !== undefined && WINDOW_BOUNDS.some((bound) => bound.name === name);
   return findIn([item], (node) => node.kind === 'column' && !isGroupedBy(node) && !isBound(node)) && item;
+}
+
+/**
+ * Whether the step's records without a key, which producers spread over all partitions, can be treated like a key in the wrong partition.
+ * The stream engine then repartitions the topic only once it has such a record. That needs a key with only one form for null and for zero.
+ */
+function canGatherKeyless(step: Step): boolean {
+  if (step.kind === 'filter' || step.kind === 'project' || step.kind === 'explode') return canGatherKeyless(step.input);
+  if (step.kind !== 'source' || step.source.key.format.name !== 'KAFKA' || step.source.hasNullKey) return false;
+  return columnsIn(step.source, 'key').every(({ type }) => ['STRING', 'INTEGER', 'BIGINT'].includes(type.kind));
 }
 
 function addFilter(input: Step, condition: Checked | undefined): Step {

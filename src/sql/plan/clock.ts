@@ -1,9 +1,9 @@
 /** Rejects the current time where a stored result would not follow it. */
 
-import { objectsIn } from '../catalog/first-format.ts';
 import { type Place, SqlError } from '../errors.ts';
 import type { Checked, CheckedCall } from '../expressions/checked.ts';
 import { readsClock } from '../functions/standard/times/index.ts';
+import { objectsIn } from './objects-in.ts';
 import { kindOf, type Step, stepsOf } from './steps.ts';
 
 /**

@@ -42,6 +42,12 @@ export function adaptKey(key: Checked, type: SqlType): Checked {
   return isSameType(key.type, type) ? key : { kind: 'coerce', type, args: [key] };
 }
 
+/** Lets a join key that {@link adaptKey} has converted match nothing, instead of failing, if it is a number such as 1.5 for a BIGINT. */
+export function asMatchKey(key: Checked): Checked {
+  const isConvertedNumber = key.kind === 'coerce' && NUMBERS.includes(key.type.kind);
+  return isConvertedNumber ? { kind: 'standard', operator: 'matchKey', type: key.type, args: key.args } : key;
+}
+
 /** Wraps the key so that equal values of `type` get the same spelling, and thus the same bytes. @throws SqlError if there is none */
 export function canonicalKey(key: Checked, place: Place, type = key.type): Checked {
   if (containsKind(type, 'INTERVAL'))

@@ -7,7 +7,9 @@ export function inheritFrom<Root extends Step>(replaced: Plan, root: Root): Root
   return withSteps(root, (step) => {
     const old = 'name' in step ? earlier.get(step.name) : undefined;
     if (step.kind === 'source' && old?.kind === 'source') return { ...step, loaded: old.loaded };
-    return step.kind === 'aggregate' && old?.kind === 'aggregate' ? { ...step, isExact: old.isExact } : step;
+    return step.kind === 'aggregate' && old?.kind === 'aggregate'
+      ? { ...step, isExact: old.isExact, moves: step.moves || old.moves }
+      : step;
   });
 }
 

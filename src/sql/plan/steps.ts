@@ -187,6 +187,8 @@ export interface Plan {
   readonly rules?: 2 | undefined;
   /** `C` sorts a JSON object's keys of the same length by code points. If it is missing, they are sorted by UTF-16 code units. */
   readonly jsonKeyOrder?: 'C' | undefined;
+  /** If set, -0 and 0 are one value in GROUP BY and DISTINCT. */
+  readonly mergesZeros?: true | undefined;
   /** The dialect that the query was planned in. Read it with {@link dialectOfPlan}. */
   readonly dialect?: DialectName | undefined;
   /** The last step. If there is a sink, this step's row has the sink's columns. */

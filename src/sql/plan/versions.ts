@@ -1,31 +1,37 @@
 /** Records in a plan by which revision of the evaluation rules it runs, so that an upgrade does not change what it computes. */
-import { objectsIn } from '../catalog/first-format.ts';
+
 import { layoutOf } from '../catalog/source.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { mayLackBytes } from '../formats/absent-bytes.ts';
+import type { ScalarType } from '../types.ts';
+import { objectsIn } from './objects-in.ts';
 import { PLAN_VERSION, type Plan, type Step, sourcesOf } from './steps.ts';
 
 /** Matches the overloads whose results depend on `Plan.rules`, written as the function's name followed by the signature. */
 const REVISED_CALL = /^(?:(?:EXTRACTJSONFIELD|JSON_RECORDS|PARSE_DATE)\(|REDUCE\(MAP)/;
 
 /**
- * Adds to a new plan its format version, and the fields that select evaluation rules (`rules`, `jsonKeyOrder`). For CREATE OR REPLACE,
+ * Adds to a new plan its format version, and the fields that select evaluation rules (such as `rules`). For CREATE OR REPLACE,
  * `replaced` is the plan whose state the new one takes over. The new plan then keeps the rules by which that state was computed.
  */
 export function withVersion<Draft extends Omit<Plan, 'version'>>(draft: Draft, replaced?: Plan): Draft & Plan {
   const keepsFirstRules = replaced !== undefined && replaced.rules === undefined && dependsOnRules(replaced.root);
   const keepsKeyOrder = replaced !== undefined && hasJavaKeyOrder(replaced);
-  return { version: PLAN_VERSION, ...draft, rules: keepsFirstRules ? undefined : 2, jsonKeyOrder: keepsKeyOrder ? undefined : 'C' };
+  const mergesZeros = (replaced === undefined ? draft.dialect === 'postgresql' : replaced.mergesZeros) || undefined;
+  const jsonKeyOrder = keepsKeyOrder ? undefined : 'C';
+  return { version: PLAN_VERSION, ...draft, rules: keepsFirstRules ? undefined : 2, jsonKeyOrder, mergesZeros };
 }
 
 /**
- * Prepares a stored plan for running. An older plan sorts the keys of JSON objects by UTF-16 code units instead of code points. Its JSON
- * types are marked with `hasJavaKeyOrder`, so that its expressions keep that order.
+ * Prepares a stored plan for running, by marking the types whose values its state compares by other rules than the present ones. See
+ * `hasJavaKeyOrder` and `hasSignedZero` of a type.
  */
-export function withStoredKeyOrder(plan: Plan): Plan {
-  if (!hasJavaKeyOrder(plan)) return plan;
-  const root = JSON.parse(JSON.stringify(plan.root), (_, part) => (part?.kind === 'JSON' ? { ...part, hasJavaKeyOrder: true } : part));
-  return { ...plan, root };
+export function withStoredRules(plan: Plan): Plan {
+  const marks = new Map<unknown, Partial<ScalarType>>();
+  if (hasJavaKeyOrder(plan)) marks.set('JSON', { hasJavaKeyOrder: true });
+  if (!plan.mergesZeros) marks.set('DOUBLE', { hasSignedZero: true });
+  if (marks.size === 0) return plan;
+  return JSON.parse(JSON.stringify(plan), (_, part) => (marks.has(part?.kind) ? { ...part, ...marks.get(part.kind) } : part));
 }
 
 function hasJavaKeyOrder({ jsonKeyOrder, root }: Plan): boolean {

@@ -5,13 +5,13 @@ import { type Identity, identityOf } from '../expressions/compare.ts';
 import { type Key, valuesOfKey } from '../topology/keys.ts';
 import { arrayOf, BIGINT, heldTime, INTEGER, mapOf, type Row, type SqlType, STRING, structOf, type Value } from '../types.ts';
 
-/** Returns the identity function for GROUP BY and DISTINCT, where null equals null. It reads one leading value of the row per type. */
+/** Returns the identity function for GROUP BY and DISTINCT, where null equals null and -0 equals 0. It reads one leading value per type. */
 export function tupleIdentityOf(types: readonly SqlType[]): (values: Row) => Identity {
   const [first, second] = types;
   if (first === undefined) return () => 0;
   // The row is treated as a struct whose fields are named 0, 1 and so on.
-  if (second !== undefined) return identityOf(structOf(types.map((type, at) => ({ name: String(at), type }))));
-  const identity = identityOf(first);
+  if (second !== undefined) return identityOf(structOf(types.map((type, at) => ({ name: String(at), type }))), true);
+  const identity = identityOf(first, true);
   return (values) => identity(values[0] as Value);
 }
 
@@ -43,6 +43,8 @@ function representationOf(type: SqlType): SqlType {
     case 'STRING':
     case 'JSON':
       return STRING;
+    case 'DOUBLE':
+      return { ...type, hasSignedZero: true };
     case 'INTERVAL':
       return structOf(['months', 'days', 'ms'].map((name) => ({ name, type: INTEGER })));
     case 'ARRAY':

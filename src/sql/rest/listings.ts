@@ -91,7 +91,7 @@ async function consumersByTopic({ parts, call: { caller, signal } }: StatementRe
     if (!(await rights.allows('describe', 'group', group, signal))) return;
     const { members } = await client.admin.groups.describe(group, { signal }).catch(unless('GROUP_ID_NOT_FOUND', { members: [] }));
     const topics = members.flatMap(({ assigned }) => [...new Set(assigned.map(({ topic }) => topic))]);
-    for (const [topic, readers] of Map.groupBy(topics, String)) sizes.set(topic, [...(sizes.get(topic) ?? []), readers.length]);
+    for (const [topic, readers] of Map.groupBy(topics, String)) sizes.getOrInsert(topic, []).push(readers.length);
   });
   return sizes;
 }

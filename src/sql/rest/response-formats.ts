@@ -1,6 +1,5 @@
 /** The formats in which a query's rows are sent over HTTP. */
 
-import { toBase64 } from '../../base/base64.ts';
 import { byIdentity } from '../../base/cache.ts';
 import type { QueryHeader, QuerySummary, SqlFailure } from '../../contracts/sql-http.ts';
 import type { EngineCall, QueryFacts } from '../cluster/engine.ts';
@@ -100,7 +99,7 @@ export async function protobufFormat(
     query,
     limit,
     { protoSchema: generateProtoFile(withSchemaTypes(layout)) },
-    (row) => `"protobufBytes":"${toBase64(write(row) as Uint8Array)}"`,
+    (row) => `"protobufBytes":"${(write(row) as Uint8Array).toBase64()}"`,
   );
 }
 

@@ -1,6 +1,7 @@
 /** Finds the ways in which a query's inputs have changed since it was planned. */
 import type { PersistentQuery } from '../catalog/catalog.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
+import { traitsOf } from '../formats/check.ts';
 import { NO_USAGE } from '../formats/json-columns.ts';
 import { mayUse } from '../formats/layout.ts';
 import { GuessedTopic } from '../guess/topic.ts';
@@ -8,7 +9,7 @@ import type { Plan, SourceStep } from '../plan/steps.ts';
 import { nameText } from '../syntax/names.ts';
 import type { StatementContext } from './context.ts';
 import { columnTextOf, neededColumnsOf, sourceStepsOf } from './definitions.ts';
-import { findComparisonFlaw, findDecimalFlaw, type InputFlaw } from './input-flaws.ts';
+import { findComparisonFlaw, findEventsFlaw, findTypeFlaw, type InputFlaw, mayMeanRows } from './input-flaws.ts';
 import { findMisfit, keepsKey } from './view-rules.ts';
 
 /** A change of an input, after which the query's statement may give another plan. */
@@ -42,15 +43,19 @@ function findViewChange(step: SourceStep, plan: Plan, target: string, { catalog 
 async function findTopicChange(step: SourceStep, plan: Plan, context: StatementContext): Promise<InputChange | undefined> {
   const { source } = step;
   const { topic, guess, capture, value } = source;
-  const ignoresSchemas = capture === undefined && value.format.hasEnvelope && !value.format.usesSchemas;
-  if (guess === undefined || !(capture?.hasSchema || ignoresSchemas || guess.wasEmpty || guess.refusesChangeEvents)) return undefined;
+  if (guess === undefined) return undefined;
+  const { hasEnvelope, usesSchemas, name: format } = value.format;
+  const mayMisread = capture === undefined && ((hasEnvelope && !usesSchemas) || traitsOf(format).usesRegistry);
+  const mayCountEvents = mayMeanRows(step, plan);
+  if (!(capture?.hasSchema || mayMisread || mayCountEvents || guess.wasEmpty || guess.refusesChangeEvents)) return undefined;
   const guessed = await GuessedTopic.open(topic, NO_USAGE, context, { prefersRows: true });
   const { captured, isEmpty } = guessed;
   if (isEmpty) return undefined;
-  const flaw = ignoresSchemas ? findDecimalFlaw(step, guessed.source(source.name), guess) : undefined;
-  if (flaw !== undefined) return { problem: undefined, flaw };
   if (captured !== undefined && guess.refusesChangeEvents)
     return { problem: `The topic ${topic} was empty when the query was created, and has turned out to hold change events.` };
+  const ofEvents = mayCountEvents && captured !== undefined ? findEventsFlaw(guess, captured) : undefined;
+  const flaw = ofEvents ?? (mayMisread ? findTypeFlaw(step, guessed.source(source.name), guess, plan) : undefined);
+  if (flaw !== undefined) return { problem: undefined, flaw };
   if (capture === undefined) return guess.wasEmpty ? HARMLESS : undefined;
   if (!captured?.source.capture?.hasSchema || isSameShape(source, captured.source)) return undefined;
   const spellings = new Set(captured.source.columns.map(({ spelling }) => spelling));
@@ -60,7 +65,7 @@ async function findTopicChange(step: SourceStep, plan: Plan, context: StatementC
   // Only a view relies on the key's columns. Other queries identify a row by the whole key.
   const hasLostKey = plan.view !== undefined && !keepsKey(source, captured.source);
   if (hasLostKey) return { problem: `The table of ${topic} has another primary key than when the view was created.` };
-  return { problem: undefined, flaw: findComparisonFlaw(step, captured.source, plan) };
+  return { problem: undefined, flaw: findComparisonFlaw(step, captured.source, plan) ?? findTypeFlaw(step, captured.source, guess, plan) };
 }
 
 function isSameShape(one: Source, other: Source): boolean {

@@ -17,7 +17,11 @@ import { DIALECT, namedDialect, OFFSET_RESET, type Settings } from './settings.t
 const READS_EXISTING_VERSION = 5;
 /** A view gets advice only if it could not replace itself. */
 const VIEW_STEPS = 'Run its statement again as CREATE OR REPLACE MATERIALIZED VIEW, and add WITH (FORCE = TRUE) if history is lacking.';
-const COLLATE_EDIT = 'Put EXPLAIN before it, and add COLLATE where that asks for it.';
+/** What to check in a statement with such a flaw, which may now be refused. */
+const INPUT_EDITS: Partial<Record<InputFlaw['kind'], string>> = {
+  comparison: 'Put EXPLAIN before it, and add COLLATE where that asks for it.',
+  events: 'Put EXPLAIN before it, and write it as CREATE MATERIALIZED VIEW, with another KAFKA_TOPIC, if that refuses it.',
+};
 
 /** Returns undefined if the query's rules are right, or are those that its author asked for. */
 export function rebuildAdviceOf(query: PersistentQuery, inputFlaws: readonly InputFlaw[] = []): RebuildAdvice | undefined {
@@ -26,7 +30,7 @@ export function rebuildAdviceOf(query: PersistentQuery, inputFlaws: readonly Inp
   const cause = flaws.join(' ').slice(0, MAX_INCIDENT_CHARS);
   if (query.plan.view !== undefined) return { cause, steps: VIEW_STEPS, script: undefined };
   const end = endingOf(query);
-  const edit = neededEditOf(query) || (inputFlaws.some(({ kind }) => kind === 'comparison') ? COLLATE_EDIT : '');
+  const edit = neededEditOf(query) || (inputFlaws.flatMap(({ kind }) => INPUT_EDITS[kind] ?? [])[0] ?? '');
   const steps = [`Copy its statement from EXPLAIN ${nameText(query.id)}.`, edit, `Run ${end} and then that statement.`, noteOn(query)];
   const script = [end, ...settingStatementsOf(query.plan.settings), inOneLine(query.statement)].join(' ');
   // Health shows one line of limited length, and a part of a script must not be run.

@@ -52,6 +52,7 @@ export async function prepareView(statement: CreateView, given: StatementContext
     version: PLAN_VERSION,
     rules: 2,
     jsonKeyOrder: 'C',
+    mergesZeros: true,
     dialect: 'postgresql',
     root,
     view,

@@ -9,7 +9,9 @@ import { structuredValues as values } from '../../streams/state/values.ts';
 import { UnskippableError } from '../../streams/task/policy.ts';
 import { itemOf } from '../../streams/topology/item.ts';
 import type { Step as TaskStep } from '../../streams/topology/node.ts';
-import type { Evaluate, Runtime } from '../expressions/checked.ts';
+import type { Checked, Evaluate, Runtime } from '../expressions/checked.ts';
+import { literalOf } from '../expressions/literals.ts';
+import { standard } from '../expressions/standard/nodes.ts';
 import { EXACT_SUMS } from '../functions/aggregates/declare.ts';
 import { ONLY_KEY } from '../plan/aggregates.ts';
 import { type AggregateStep, kindOf, type Plan, type PlannedWindow } from '../plan/steps.ts';
@@ -35,9 +37,11 @@ export function buildAggregate(building: BuildContext, step: AggregateStep, inpu
     hasDistinct ? withDistinctSets(step.calls, runtime, task, lifetimeOf(step, building.plan)) : { aggregates };
   let table: TableFlow;
   if (input.materialized === undefined) {
+    const nullId = moves || !step.keepsNullKeys ? undefined : input.flow.keys?.idOf(NULL_GROUP);
     const grouped = addStreamNode(building, input.flow, 'group by', ({ id, value, timestamp, headers }) => {
       const key = value === null ? null : keyOf(value as Row);
-      return key === null ? undefined : itemOf(key, moves ? undefined : id, aggregates.argumentsOf(value as Row), timestamp, headers);
+      if (key === null) return undefined;
+      return itemOf(key, moves ? undefined : (id ?? nullId), aggregates.argumentsOf(value as Row), timestamp, headers);
     });
     const options = window ? { emit: window.isFinal ? 'final' : 'updates', retention: window.keepMs } : { ttl: building.plan.ttlMs };
     const flow = moves ? { ...grouped, keys: undefined } : grouped;
@@ -69,10 +73,17 @@ function lifetimeOf({ input, window }: AggregateStep, { ttlMs }: Plan): SetLifet
 }
 
 /** Returns a function that computes a row's group key, or null for a row that belongs to no group. */
-function compileGroup({ keys, keepsNullKeys }: AggregateStep, runtime: Runtime): Evaluate {
+function compileGroup({ keys: given, keepsNullKeys }: AggregateStep, runtime: Runtime): Evaluate {
+  const keys = given.map(withOneZero);
   if (keepsNullKeys && keys.length > 1) return compileRow(keys, runtime);
   const keyOf = compileKey(keys.length === 0 ? [ONLY_KEY] : keys, runtime);
   return keepsNullKeys ? (row) => keyOf(row) ?? NULL_GROUP : keyOf;
+}
+
+/** Adds 0 to a key that is a DOUBLE. That turns -0 into 0, whose bytes differ. */
+function withOneZero(key: Checked): Checked {
+  const { type } = key;
+  return type.kind === 'DOUBLE' && !type.hasSignedZero ? standard('+', type, [key, literalOf(0, type)]) : key;
 }
 
 export function windowsOf({ kind, sizeMs, advanceMs, graceMs, calendar }: PlannedWindow): Windows {

@@ -7,7 +7,7 @@ import type { Queryable } from '../../streams/query/stores.ts';
 import type { Definition } from '../../streams/runtime/definition.ts';
 import { FIRST_RULES } from '../functions/declare.ts';
 import { dialectOfPlan, PLAN_VERSION, type Plan, type SourceStep, type Step, stepsOf } from '../plan/steps.ts';
-import { withStoredKeyOrder } from '../plan/versions.ts';
+import { withStoredRules } from '../plan/versions.ts';
 import { limitIn, MAX_TIME_AHEAD, QUIET_AFTER } from '../statements/settings.ts';
 import type { Row } from '../types.ts';
 import { buildViewTopology } from '../views/run/topology.ts';
@@ -42,8 +42,8 @@ const EXPIRY_IDLE_MS = 1_000;
 export async function buildTopology(stored: Plan, options: BuildOptions): Promise<QueryTopology> {
   if (stored.version > PLAN_VERSION)
     throw new FlotillaError('QUERY_FAILED', 'A newer release of Flotilla has planned this query. Upgrade this worker.');
-  if (stored.view !== undefined) return { definition: await buildViewTopology(stored, options), rowOf: undefined };
-  const plan = withStoredKeyOrder(stored);
+  const plan = withStoredRules(stored);
+  if (plan.view !== undefined) return { definition: await buildViewTopology(plan, options), rowOf: undefined };
   const failures = new ExpressionFailures();
   const settings = plan.rules === undefined ? { ...plan.settings, [FIRST_RULES]: 'true' } : plan.settings;
   const onTruncatedTime = options.notes?.truncationListenerIn(plan.dialect);

@@ -14,7 +14,7 @@ import type { Row, SqlType } from '../types.ts';
 import { DistinctSets, memberIdOf, type SetHandle, type SetLifetime } from './distinct-sets.ts';
 import { Aggregates } from './evaluation.ts';
 
-/** The state of a call whose values are in a set. A worker of an earlier release fails on the null, and so never counts a value twice. */
+/** The state of a call whose values are in a set. */
 type StoredState = [seen: null, set: SetHandle, inner: unknown];
 type State = DistinctState | StoredState;
 

@@ -9,6 +9,8 @@ import { structuredValues as values } from '../../streams/state/values.ts';
 import { withKey } from '../../streams/topology/item.ts';
 import type { Operator, Step } from '../../streams/topology/node.ts';
 import { RowError } from '../errors.ts';
+import type { Checked } from '../expressions/checked.ts';
+import { asMatchKey } from '../plan/key-types.ts';
 import { keepsLoadedVersions } from '../plan/lookup-tables.ts';
 import { dialectOfPlan, type JoinSide, type JoinStep } from '../plan/steps.ts';
 import type { Row, Value } from '../types.ts';
@@ -56,7 +58,7 @@ export function buildJoin(building: BuildContext, step: JoinStep, leftInput: Bui
   });
   const stored = (table: TableFlow): BuiltStep => ({ flow: table, materialized: { table, rowOf: (row) => row as Row } });
   if (isForeign) {
-    const keyOf = compileKey(step.left.keys, building.runtime);
+    const keyOf = compileKey(step.left.keys.map(asMatchKey), building.runtime);
     const on = (row: Row) => {
       building.failures.clear();
       const key = keyOf(row);
@@ -97,7 +99,10 @@ function buildJoinSide(
 ): Flow {
   const side: JoinSide = step[which];
   if (!side.moves) return { ...flow, keys };
-  const keyOf = compileKey(side.keys, building.runtime);
+  const keepsUnmatched = step.type === which || step.type === 'outer';
+  // An unmatched row needs its key in the result, so it fails if that cannot be converted.
+  const asKeys = (given: readonly Checked[]) => (keepsUnmatched ? given : given.map(asMatchKey));
+  const keyOf = compileKey(asKeys(side.keys), building.runtime);
   const { window } = step;
   // Changes a key's window to the size of the left side's windows. Windows of different sizes can be joined, because a time window's key
   // bytes contain only its start.
@@ -106,8 +111,7 @@ function buildJoinSide(
   // Decides whether the record's key can be reused as the join key. A stream's key of several columns is computed again instead: it may
   // contain a null, which must match nothing, and `keyOf` then returns null.
   const keepsKey = side.isOnKey && (materialized !== undefined || step.window !== undefined || side.keys.length === 1);
-  const convert = keyConversion(building, side, step.window !== undefined);
-  const keepsUnmatched = step.type === which || step.type === 'outer';
+  const convert = keyConversion(building, side.converted && asKeys(side.converted), step.window !== undefined);
   const changes = materialized === undefined ? flow : side.isOnKey ? toStream(flow as TableFlow) : withOldRows(flow);
   const keyed = addStreamNode(building, changes, 'join on', (item) => {
     // A delete has its key's columns only in its old row.
@@ -131,7 +135,7 @@ function withOldRows({ graph, node, keys }: Flow): Flow {
   return { graph, keys, node: graph.add({ kind: 'changes', parents: [node], usesOld: true, create }) };
 }
 
-function keyConversion({ runtime }: BuildContext, { converted }: JoinSide, isWindowed: boolean): (key: Key) => Key {
+function keyConversion({ runtime }: BuildContext, converted: JoinSide['converted'], isWindowed: boolean): (key: Key) => Key {
   if (converted === undefined) return (key) => key;
   const valuesOf = compileRow(converted, runtime);
   return (key) => {

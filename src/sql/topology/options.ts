@@ -20,6 +20,8 @@ export interface BuildOptions {
   readonly ordersSink?: boolean | undefined;
   /** For a view, returns false while it is built to replace another, and must not write to its topic. Default: always true. */
   readonly isLive?: (() => boolean) | undefined;
+  /** For a view, returns false until it has read the records that its inputs had at its creation. Default: always true. */
+  readonly hasCaughtUp?: (() => boolean) | undefined;
   readonly onFailure?: Policies['onFailure'];
   /** Collects the ways in which records differ from the schemas that the planner inferred from sample records. */
   readonly notes?: FieldNotes | undefined;

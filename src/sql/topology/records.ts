@@ -11,6 +11,7 @@ import { withNullBytes } from '../formats/absent-bytes.ts';
 import { changeKeyReader } from '../formats/changes/keys.ts';
 import { changeValueReader, withoutChangeEvents } from '../formats/changes/values.ts';
 import { openGuessedReader, openReader } from '../formats/index.ts';
+import { JsonNulls } from '../formats/json-nulls.ts';
 import type { FieldListener, Reader, Registry } from '../formats/layout.ts';
 import { timestampParser } from '../functions/times/index.ts';
 import type { DialectName, Row, Value } from '../types.ts';
@@ -24,7 +25,7 @@ export interface DecodedRecord {
   readonly timestamp: number;
   /**
    * Set if a value was replaced by null because it does not fit its column's type, which was inferred from sample records. The error names
-   * the record and the first such field.
+   * the record and the first such field. With `defersFailures`, it is also set if the whole value is unreadable, and the row is then null.
    */
   readonly misfit: RowError | undefined;
 }
@@ -56,6 +57,8 @@ export interface DecoderOptions {
   readonly dialect?: DialectName;
   readonly listener?: FieldListener | undefined;
   readonly schemas?: SchemaListener | undefined;
+  /** If true, a record with a key and an unreadable value is returned with a `misfit`, because a table's next record may replace it. */
+  readonly defersFailures?: boolean;
 }
 
 /** A row error that says that the record's time is missing, unreadable or negative. */
@@ -97,6 +100,7 @@ export class RowDecoder {
   readonly #valueReader: Reader;
   readonly #misfits: MisfitSlot;
   readonly #schemas: SchemaListener | undefined;
+  readonly #defersFailures: boolean;
   readonly #first: number;
   readonly #keyCount: number;
   readonly #nullKey: Uint8Array | undefined;
@@ -107,6 +111,7 @@ export class RowDecoder {
    */
   readonly #scattered: readonly number[] | undefined;
   readonly #headers: readonly (readonly [index: number, name: string | undefined])[];
+  readonly #jsonNulls: JsonNulls | undefined;
   readonly #time: { readonly index: number; readonly read: (value: Value) => number } | undefined;
 
   /** Opens a decoder. `needed` has the indexes of the columns that will be read, and defaults to all. */
@@ -115,8 +120,9 @@ export class RowDecoder {
     needed: readonly number[] | undefined,
     registry: Registry,
     signal: AbortSignal,
-    { hasFirstRules = false, dialect = 'postgresql', listener, schemas }: DecoderOptions = {},
+    options: DecoderOptions = {},
   ): Promise<RowDecoder> {
+    const { hasFirstRules = false, dialect = 'postgresql', listener, schemas } = options;
     const places = columnIndexesOf(source, 'value');
     const wanted = new Set([...(needed ?? places), timeIndexOf(source)]);
     const columns = new Set([...places.keys()].filter((at) => wanted.has(places[at] as number)));
@@ -132,7 +138,7 @@ export class RowDecoder {
       };
       const guessing = { guess, listener, misfit, onNewSchema, onMissingColumn };
       const value = changeValueReader(layoutOf(source, 'value'), capture, registry, columns, guessing);
-      return new RowDecoder(source, changeKeyReader(layoutOf(source, 'key'), registry, onNewSchema), value, needed, misfits, schemas);
+      return new RowDecoder(source, changeKeyReader(layoutOf(source, 'key'), registry, onNewSchema), value, needed, misfits, options);
     }
     const readerOf = (part: 'key' | 'value', used: ReadonlySet<number> | undefined) => {
       const layout = { ...layoutOf(source, part), isExact: dialect === 'postgresql' };
@@ -144,7 +150,7 @@ export class RowDecoder {
     const key = isKeyUnused ? NO_KEY : await readerOf('key', undefined);
     const anyValue = await readerOf('value', columns);
     const value = guess?.refusesChangeEvents ? withoutChangeEvents(anyValue) : anyValue;
-    return new RowDecoder(source, key, hasFirstRules ? value : withNullBytes(value, layoutOf(source, 'value')), needed, misfits);
+    return new RowDecoder(source, key, hasFirstRules ? value : withNullBytes(value, layoutOf(source, 'value')), needed, misfits, options);
   }
 
   private constructor(
@@ -153,7 +159,7 @@ export class RowDecoder {
     value: Reader,
     needed: readonly number[] | undefined,
     misfits: MisfitSlot,
-    schemas?: SchemaListener,
+    { schemas, defersFailures = false }: DecoderOptions,
   ) {
     const places = columnIndexesOf(source, 'value');
     this.source = source;
@@ -161,6 +167,7 @@ export class RowDecoder {
     this.#valueReader = value;
     this.#misfits = misfits;
     this.#schemas = schemas;
+    this.#defersFailures = defersFailures;
     this.#first = firstColumnOf(source);
     this.#keyCount = columnsIn(source, 'key').length;
     this.#nullKey = nullKeyIn(source);
@@ -168,6 +175,7 @@ export class RowDecoder {
     this.#scattered = places.every((place, at) => place === this.#first + this.#keyCount + at) ? undefined : places;
     const headers = columnIndexesOf(source, 'header').filter((place) => needed?.includes(place) ?? true);
     this.#headers = headers.map((place) => [place, source.columns[place - this.#first]?.header]);
+    this.#jsonNulls = JsonNulls.of(layoutOf(source, 'value'), (at) => places[at] as number);
     this.#time = source.timestamp && { index: timeIndexOf(source), read: timeReaderOf(source.timestamp) };
     this.load = key.load === undefined && value.load === undefined ? undefined : this.#load.bind(this);
   }
@@ -186,8 +194,16 @@ export class RowDecoder {
     const { generation } = this.source;
     // A row of a view's earlier version may not fit the present columns, so it counts as deleted until the view has rewritten it.
     const isOutdated = generation !== undefined && isSuperseded(record.headers, generation);
-    const hasRow = record.value !== null && !isOutdated && this.#readValue(record.value, row);
+    let hasRow: boolean;
+    try {
+      hasRow = record.value !== null && !isOutdated && this.#readValue(record.value, row);
+    } catch (error) {
+      if (!this.#defersFailures || key === null || !(error instanceof RowError)) throw error;
+      const misfit = new RowError(`${recordText(this.source, partition, record.offset)} cannot be read: ${error.message}`);
+      return { key, row: null, timestamp: record.timestamp, misfit };
+    }
     if (key === null && record.value !== null && this.source.capture !== undefined) throw markAsKeyError(new RowError(EVENT_WITHOUT_KEY));
+    if (hasRow) this.#jsonNulls?.restore(row, record.headers);
     const { missingColumn } = this.#misfits;
     if (missingColumn !== undefined) this.#schemas?.onMissingColumn(this.source.topic, partition, record.offset, missingColumn);
     for (const [index, name] of this.#headers) row[index] = headerValueOf(record.headers, name);
@@ -203,9 +219,7 @@ export class RowDecoder {
   #misfitOf({ offset }: SourceRecord, partition: number): RowError | undefined {
     const { first } = this.#misfits;
     if (first === undefined) return undefined;
-    return new RowError(
-      `The record at offset ${offset} of partition ${partition} of ${this.source.topic} does not fit its columns. ${first}`,
-    );
+    return new RowError(`${recordText(this.source, partition, offset)} does not fit its columns. ${first}`);
   }
 
   #readKey(bytes: Uint8Array, row: Row): Key {
@@ -243,6 +257,11 @@ export class RowDecoder {
     }
     return undefined;
   }
+}
+
+/** Names a record, as the subject of a sentence. */
+export function recordText({ topic }: Source, partition: number, offset: number): string {
+  return `The record at offset ${offset} of partition ${partition} of ${topic}`;
 }
 
 export function markAsKeyError(error: unknown): unknown {

@@ -1,10 +1,14 @@
 /** Builds the last node of a topology, which writes results to the sink's topic or hands them to a push query. */
 
+import type { RecordHeader } from '../../client/index.ts';
+import { JSON_NULLS_HEADER } from '../../contracts/json-nulls.ts';
+import { COLUMNS_HEADER } from '../../contracts/sql-state.ts';
 import type { Flow } from '../../streams/dsl/graph.ts';
 import { UnskippableError } from '../../streams/task/policy.ts';
 import type { Item } from '../../streams/topology/item.ts';
 import type { Output, Step as TaskStep } from '../../streams/topology/node.ts';
-import { columnsIn } from '../catalog/source.ts';
+import { columnsIn, layoutOf } from '../catalog/source.ts';
+import { JsonNulls } from '../formats/json-nulls.ts';
 import { dialectOfPlan, kindOf, sourcesOf } from '../plan/steps.ts';
 import type { Row, Value } from '../types.ts';
 import type { BuildContext } from './context.ts';
@@ -40,6 +44,8 @@ export async function buildSink(
     return values?.some((value) => value !== null) ? values : null;
   };
   const checkNullGroup = nullGroupCheckOf(plan.root, sink);
+  const firstValue = columnsIn(sink, 'key').length;
+  const jsonNulls = JsonNulls.of(layoutOf(sink, 'value'), (at) => firstValue + at);
   const create = (task: TaskStep) => {
     const partitions = sink.window === undefined ? 0 : task.partitionsOf(topic);
     return {
@@ -52,7 +58,9 @@ export async function buildSink(
         try {
           const timestamp = readTime === undefined || row === null ? item.timestamp : readTime(row[timeAt] as Value);
           const { key, value, partition } = encode((item.key as Key) ?? keyIn(row), row, partitions);
-          output = { topic, key, value, timestamp, headers: item.headers, partition };
+          const inherited = item.headers.some(describesValue) ? item.headers.filter((header) => !describesValue(header)) : item.headers;
+          const headers = (row && jsonNulls?.headersOf(row, inherited)) ?? inherited;
+          output = { topic, key, value, timestamp, headers, partition };
         } catch (error) {
           throw error instanceof TimestampError
             ? escalateTimeError(plan, error)
@@ -66,4 +74,9 @@ export async function buildSink(
   const partitionKeyOf = (key: Uint8Array) => (sink.window === undefined ? key : splitWindow(key, sink.window).key);
   const ordered = ordersSink ? { isTable: sink.kind === 'TABLE', keys: sinkKeysOf(plan.root, sink), partitionKeyOf } : undefined;
   graph.add({ kind: 'to', parents: [node], sink: topic, ordered, create });
+}
+
+/** Whether a header describes the columns of its own record. It would be wrong for a result, whose columns are others. */
+function describesValue({ key }: RecordHeader): boolean {
+  return key === COLUMNS_HEADER || key === JSON_NULLS_HEADER;
 }

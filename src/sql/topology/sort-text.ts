@@ -6,7 +6,6 @@
  * `.` becomes `z`.
  */
 
-import { hex } from '../../base/bytes.ts';
 import { type JsonNode, JsonNumber } from '../../base/json/tree.ts';
 import type { Decimal } from '../../values/decimal.ts';
 import { rulesOf } from '../collations/rules.ts';
@@ -47,7 +46,7 @@ function digitWriterOf(type: SqlType): (value: never) => string {
     case 'JSON':
       return (json: string) => (json === '[]' ? '' : jsonDigits(parseJsonTree(json), keyOrderOf(type), ofText));
     case 'BYTES':
-      return hex;
+      return (bytes: Uint8Array) => bytes.toHex();
     case 'DECIMAL':
       return ({ unscaled }: Decimal) => (unscaled + 10n ** BigInt(type.precision)).toString(16).padStart(type.precision + 1, '0');
     case 'DOUBLE':

@@ -4,17 +4,18 @@ import { SUPERSEDED_HEADER } from '../../contracts/table-topics.ts';
 import type { TableFlow } from '../../streams/dsl/graph.ts';
 import { byKey } from '../../streams/dsl/topics.ts';
 import { LatestTable } from '../../streams/operators/table.ts';
-import { binaryOf } from '../../streams/state/binary.ts';
+import { binaryOf, bytesOf } from '../../streams/state/binary.ts';
 import { computedKeys, windowedKeys } from '../../streams/state/keys.ts';
 import { type Codec, structuredValues } from '../../streams/state/values.ts';
 import { type Item, sourceItemOf } from '../../streams/topology/item.ts';
 import type { Source as NodeSource, Step as TaskStep } from '../../streams/topology/node.ts';
 import { columnsIn, firstColumnOf, layoutOf } from '../catalog/source.ts';
 import { openWriter } from '../formats/index.ts';
-import { dialectOfPlan, type SourceStep } from '../plan/steps.ts';
+import { nullKeyOf } from '../formats/null-keys.ts';
+import { dialectOfPlan, type SourceStep, stepsOf } from '../plan/steps.ts';
 import type { Row } from '../types.ts';
 import type { BuildContext, BuiltStep } from './context.ts';
-import { nullKeyIn, topicKeys, withoutEscapes } from './keys.ts';
+import { NULL_GROUP, nullKeyIn, topicKeys, withoutEscapes } from './keys.ts';
 import { isLoaded, LOADED_HEADERS } from './loaded-rows.ts';
 import type { BuildOptions } from './options.ts';
 import { RowDecoder } from './records.ts';
@@ -39,8 +40,12 @@ export async function buildSource(
   // item is passed on, because a record may also be decoded earlier, just for its time.
   const misfits = new WeakMap<Item, Error>();
   const isText = source.key.format.name === 'KAFKA' && columnsIn(source, 'key')[0]?.type.kind === 'STRING';
+  const gathersKeyless = stepsOf(plan.root).some(
+    (each) => each.kind === 'aggregate' && each.keepsNullKeys && !each.moves && stepsOf(each).includes(step),
+  );
+  const nullKey = gathersKeyless ? nullKeyOf(layoutOf(source, 'key')) : nullKeyIn(source);
   const ownKeys = async () =>
-    isText ? computedKeys : topicKeys(decoder.keyReader, await openWriter(layoutOf(source, 'key'), registry, signal), nullKeyIn(source));
+    isText ? computedKeys : topicKeys(decoder.keyReader, await openWriter(layoutOf(source, 'key'), registry, signal), nullKey);
   const keys = isPlaced ? await ownKeys() : undefined;
   const isFirst: NodeSource['isFirst'] = loaded && ((record, partition) => isLoaded(loaded, record, partition));
   const read: NodeSource['read'] = (record, needsId, partition) => {
@@ -65,6 +70,7 @@ export async function buildSource(
     hasOwnTime: source.timestamp !== undefined,
     load: decoder.load,
     partitionKeyOf,
+    keylessKey: gathersKeyless && keys !== undefined ? bytesOf(keys.idOf(NULL_GROUP)) : undefined,
     isFirst,
     read,
   };

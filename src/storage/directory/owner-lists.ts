@@ -1,7 +1,7 @@
 /**
  * The files in `owners/` record which replica owns a group's data, for up to 1,024 groups each. They do the job of the file `replica`
  * (replica-file.ts) on a broker with many replicas, where one write then creates hundreds. A listed group needs no directory until its log
- * writes a segment. A list is replaced atomically, and removed when it is empty. Since feature level 11. Big-endian:
+ * writes a segment. A list is replaced atomically, and removed when it is empty. Big-endian:
  *
  *    0  u32  magic 'FLOW'
  *    4  u16  version 1

@@ -9,10 +9,8 @@ import type { SharedTails } from '../tails/shared-tails.ts';
 import type { Wal } from '../wal/wal.ts';
 import type { SegmentWriter } from './segment-writer.ts';
 
-/** The conditions for splitting a segment to free its deleted beginning (splitter.ts). Both are read at each use. */
+/** The conditions for splitting a segment to free its deleted beginning (splitter.ts). They are read at each use. */
 export interface SplitConditions {
-  /** Whether the cluster's feature level allows splitting segments. */
-  readonly isOn: boolean;
   /** True while the disk is nearly full. */
   readonly isUrgent: boolean;
 }

@@ -346,7 +346,7 @@ export class SegmentedLog implements PartitionLog, WritableLog {
   async reclaim(): Promise<number> {
     const freedBytes = await this.#dropDeleted();
     const { first } = this.#segments;
-    if (!this.#context.splitting.isOn || first === undefined || first.base.offset >= this.localStartOffset) return freedBytes;
+    if (first === undefined || first.base.offset >= this.localStartOffset) return freedBytes;
     return (await this.#splitAtStart(first)) ? freedBytes + (await this.#dropDeleted()) : freedBytes;
   }
 

@@ -332,7 +332,7 @@ class LogHistory {
   async configuration(fromSnapshot: { index: number; payload: string } | undefined): Promise<LoadedLog['configuration']> {
     if (this.#configurationAt === undefined) {
       if (fromSnapshot === undefined) return undefined;
-      const payload = fromHex(fromSnapshot.payload);
+      const payload = Uint8Array.fromHex(fromSnapshot.payload);
       return { index: fromSnapshot.index, configuration: decodeConfiguration(payload), payload };
     }
     const entry = await entryAt(this.#configurationAt);
@@ -352,8 +352,4 @@ async function readGreatestOffset(rows: readonly RowInSegment[], offsetOf: (payl
 
 async function entryAt({ row, segment }: RowInSegment): Promise<Entry | undefined> {
   return (await segment.readEntries(row.index, 1))[0];
-}
-
-function fromHex(text: string): Uint8Array {
-  return Uint8Array.from({ length: text.length / 2 }, (_, i) => Number.parseInt(text.slice(2 * i, 2 * i + 2), 16));
 }

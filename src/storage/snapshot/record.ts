@@ -4,7 +4,7 @@
  * the segment that starts after it. Big-endian:
  *
  *    0  u32  magic 'FLSN'
- *    4  u16  version 4, or 5 if it has `remote`
+ *    4  u16  version, 5
  *    6  u16  flags        1: there is state
  *    8  u32  checksum     crc32 of all other bytes, in order
  *   12  u32  jsonLength
@@ -20,13 +20,13 @@
  * `terms` is a list of { term, index, offset?, isUpperBound? } (log/terms.ts). The optional fields need no version of their own. A release
  * that does not know them keeps them in the terms that it reads, and leaves them out of those that it adds.
  *
- * Earlier versions are still read. Up to version 3, the checksum covered only the bytes after it. Version 2 had no firstIndex or
- * tombstoneFloor, because nothing was cleaned. Version 1 also had no group, lastTerm, logStartOffset, firstReplicableIndex or chain, and
- * its log starts at index 1.
+ * Earlier versions are still read. Version 4 had no `remote`. Up to version 3, the checksum covered only the bytes after it. Version 2 had
+ * no firstIndex or tombstoneFloor, because nothing was cleaned. Version 1 also had no group, lastTerm, logStartOffset, firstReplicableIndex
+ * or chain, and its log starts at index 1.
  */
 import { must } from '../../base/assert.ts';
-import { fromBase64, toBase64 } from '../../base/base64.ts';
-import { concat, hex, viewOf } from '../../base/bytes.ts';
+import { fromBase64 } from '../../base/base64.ts';
+import { concat, viewOf } from '../../base/bytes.ts';
 import { countReferences, release } from '../../base/counted-buffers.ts';
 import type { Disk } from '../../base/environment.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
@@ -40,8 +40,6 @@ import type { Crc32 } from '../wal/frame.ts';
 
 const MAGIC = 0x464c534e;
 const VERSION = 5;
-/** The version that is written for a log without a remote tier. Releases below feature level 15 can read it. */
-const LOCAL_VERSION = 4;
 const HEADER_BYTES = 16;
 /** How many of the snapshots that recovery may use are kept: the newest, and the previous one in case the newest is damaged. */
 const KEPT = 2;
@@ -98,11 +96,11 @@ export function encodeSnapshot(snapshot: SegmentSnapshot, crc32: Crc32): Uint8Ar
  */
 export function snapshotParts(snapshot: SegmentSnapshot, crc32: Crc32): Uint8Array[] {
   const { state, remote, ...described } = snapshot;
-  const json = new TextEncoder().encode(JSON.stringify({ ...described, remote: remote && toBase64(encodeRemoteTier(remote)) }));
+  const json = new TextEncoder().encode(JSON.stringify({ ...described, remote: remote && encodeRemoteTier(remote).toBase64() }));
   const bytes = new Uint8Array(HEADER_BYTES + json.length);
   const view = new DataView(bytes.buffer);
   view.setUint32(0, MAGIC);
-  view.setUint16(4, remote === undefined ? LOCAL_VERSION : VERSION);
+  view.setUint16(4, VERSION);
   view.setUint16(6, state === undefined ? 0 : 1);
   view.setUint32(12, json.length);
   bytes.set(json, HEADER_BYTES);
@@ -155,7 +153,7 @@ export function snapshotName({ nextOffset, lastIndex }: Pick<SegmentSnapshot, 'n
 export function describeConfiguration(
   configuration: { readonly index: number; readonly payload: Uint8Array } | undefined,
 ): SegmentSnapshot['configuration'] {
-  return configuration && { index: configuration.index, payload: hex(configuration.payload) };
+  return configuration && { index: configuration.index, payload: configuration.payload.toHex() };
 }
 
 export async function writeSnapshot(disk: Disk, directory: string, snapshot: SegmentSnapshot, crc32: Crc32): Promise<void> {

@@ -1,6 +1,6 @@
 /**
  * A file in `tails/` holds the small tails of many logs, one **run** of consecutive committed entries for each. It gets its name only when
- * it is complete and durable, and never changes. Since feature level 11. Big-endian:
+ * it is complete and durable, and never changes. Big-endian:
  *
  *   header (20 bytes) | runs: entries, byte for byte | directory: a row of 52 bytes for each run
  *

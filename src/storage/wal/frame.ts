@@ -30,7 +30,7 @@
  *   28  u32  term              hardState: its term; entries: the term of the last entry
  *   32  u64  index             hardState: vote; truncate, synced: the index; entries, moved: the first index
  *   40  u64  extra             hardState: commit; entries, moved: their number; synced: how many entries up to the index are only in
- *                              shared files (0 below feature level 11)
+ *                              shared files
  *   48  u64  sequence          counts the rows of the group, without gaps
  *   56  u32  position          of the row's entries, from the start of the frame
  *   60  u32  bytes             of the row's entries

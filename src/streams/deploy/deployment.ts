@@ -1,5 +1,5 @@
 /** Fits a topology to the cluster: it plans the tasks, refuses an edit that would lose state, and creates the application's topics. */
-import { fetchInstances, readManifest } from '../../admin/streams.ts';
+import { readManifest } from '../../admin/streams.ts';
 import { throwIfAborted } from '../../base/abort.ts';
 import { backoffMs } from '../../base/backoff.ts';
 import type { Environment } from '../../base/environment.ts';
@@ -31,12 +31,8 @@ export interface Deployment {
   readonly topics: ReadonlyMap<string, TopicInfo>;
   /** The record limits of the topics that the application writes, by topic. Absent if `standsAside` is set. */
   readonly limits?: ReadonlyMap<string, TopicLimits>;
-  /**
-   * Set if the instance must take no tasks.
-   * - outdated: another topology was deployed after this one.
-   * - upgrade: instances of an older release are running, and they cannot read what this one writes.
-   */
-  readonly standsAside: 'outdated' | 'upgrade' | undefined;
+  /** True if another topology was deployed after this one, so that the instance must take no tasks. */
+  readonly standsAside: boolean;
 }
 
 /** What a deploy needs from the instance that runs it. */
@@ -47,8 +43,6 @@ export interface DeployContext {
   readonly signal: AbortSignal;
   /** True if this instance has deployed its topology before. It then never replaces a topology that was deployed after its own. */
   readonly hasDeployed: boolean;
-  /** True if the application's group was just seen to have no instance of an older release, so the manifest may move to a newer format. */
-  readonly mayUpgrade: boolean;
   /** The topics in which a task has found a key outside the partition of its state. The new plan repartitions them. */
   readonly misplaced: ReadonlySet<string>;
 }
@@ -88,7 +82,7 @@ async function attemptDeploy(
   definition: Definition,
   deployer: DeployContext,
 ): Promise<Deployment | { readonly conflicts: string[] } | undefined> {
-  const { client, signal, hasDeployed, mayUpgrade } = deployer;
+  const { client, signal, hasDeployed } = deployer;
   const { topology, revision, drop } = definition;
   const topics = new Map((await client.admin.listTopics({ signal })).map((topic) => [topic.name, topic]));
   await awaitPromotedTopics(definition, topics, deployer);
@@ -98,17 +92,10 @@ async function attemptDeploy(
   const manifest = buildManifest(plan, revision, stored);
   const isReplaced = (by: Manifest) =>
     revision === undefined ? hasDeployed && !hasSameSteps(by, manifest) : revision < (by.revision ?? 0);
-  if (newest !== undefined && isReplaced(newest.manifest)) return { ...newest, plan, topics, standsAside: 'outdated' };
+  if (newest !== undefined && isReplaced(newest.manifest)) return { ...newest, plan, topics, standsAside: true };
   const conflicts = [...(stored ? findConflicts(stored, plan, drop) : []), ...(await findTopicConflicts(plan, stored, topics, deployer))];
   if (stored !== undefined && conflicts.length === 0) conflicts.push(...(await findOffsetConflicts(plan, stored, topics, deployer)));
   if (conflicts.length > 0) return { conflicts };
-  if (
-    newest !== undefined &&
-    newest.manifest.format < FORMAT &&
-    !mayUpgrade &&
-    (await fetchInstances(client, topology.application, signal)).length > 0
-  )
-    return { ...newest, plan, topics, standsAside: 'upgrade' };
   await createTopics(plan, topics, deployer);
   const limits = await readLimits(plan, definition.policies, topics, deployer);
   const text = JSON.stringify(manifest);
@@ -116,7 +103,7 @@ async function attemptDeploy(
     JSON.stringify(stored) === text ? newest?.version : await register(client, { plan, topics, manifest: text, replaces: newest }, signal);
   if (version === undefined) return undefined;
   if (stored !== undefined && !hasSameSteps(stored, manifest)) logEdit(topology.application, stored, manifest, deployer.log);
-  return { plan, manifest, version, topics, limits, standsAside: undefined };
+  return { plan, manifest, version, topics, limits, standsAside: false };
 }
 
 async function fetchNewestManifest(

@@ -116,7 +116,8 @@ export async function sampleKeys(
     await using consumer = client.consumer({ ...reading, until: 'end', creditBytes: CREDIT_BYTES, skipUnreadable: true });
     let left = KEYS_PER_PARTITION;
     for await (const { key } of consumer) {
-      if (key !== null) keys.push({ key: copyOf(placedKeyOf(input, key)), partition });
+      const placed = placedKeyOf(input, key);
+      if (placed !== undefined) keys.push({ key: copyOf(placed), partition });
       if (--left === 0) break;
     }
   });

@@ -79,7 +79,8 @@ export function joinTable(stream: Flow, table: TableFlow, { type, kind, name, jo
   });
   const time = { canBeLate: false, holdsRecords: true, includesEnd: true, delayMs: (graceMs ?? 0) + 1 };
   const state = graceMs === undefined ? {} : { layout: 'records that wait for a table', time };
-  return { graph: stream.graph, keys, node: stream.graph.add({ kind, name, parents, tables: [table.node], historyMs, ...state, create }) };
+  const lookup = { tables: [table.node], historyMs, isHistoryImplied: historyMs !== undefined && history === undefined };
+  return { graph: stream.graph, keys, node: stream.graph.add({ kind, name, parents, ...lookup, ...state, create }) };
 }
 
 /** Returns how long a lookup makes its table keep the versions of its rows, or undefined if it needs none kept. */

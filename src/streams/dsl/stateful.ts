@@ -48,7 +48,7 @@ interface TableShape {
 
 function addTable(flow: Flow, name: string, { values, isRaw, mirrors }: TableShape, { ttl, history }: NonNullable<Options>): TableFlow {
   if (ttl !== undefined && history !== undefined) throw invalid(`The table '${name}' can have a ttl or a history, but not both.`);
-  const { graph, node: parent, keys } = byKey(flow, name, { keys: computedKeys, values, needsKey: true });
+  const { graph, node: parent, keys } = byKey(flow, name, { keys: computedKeys, values });
   const historyMs = history === undefined ? undefined : millisecondsOf(history, 'history');
   const { ttlMs, layout, time: expiry } = parseTtl(ttl, historyMs === undefined ? 'table' : `table with a history of ${historyMs} ms`);
   const time = historyMs === undefined ? expiry : { canBeLate: true };

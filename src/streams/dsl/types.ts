@@ -81,7 +81,9 @@ export interface StreamJoinOptions<Left, Right> {
 export interface LookupOptions<Value> extends StoreOptions<Value> {
   /**
    * How long the join keeps the earlier versions of the table's rows, so that each record finds the row of its own time. A record whose
-   * version is gone is late. With `'none'`, a record finds the newest row that its task has read, as in Kafka Streams. Default: 24 hours,
+   * version is gone is late, or bad if neither this nor `onLate` is set.
+   *
+   * With `'none'`, a record finds the newest row that its task has read, as in Kafka Streams. Default: 24 hours,
    * or `'none'` if the table is computed from the stream's own topic. Leave it out for a table with a `history` of its own.
    */
   readonly history?: Duration | 'none' | undefined;
@@ -150,7 +152,7 @@ export interface Stream<Key, Value> {
   /** Groups the records by their keys. Records without a key are dropped. */
   groupByKey(options?: StoreOptions<Value>): GroupedStream<Present<Key>, Value>;
   groupBy<NewKey>(select: (value: Value, key: Key) => NewKey, options?: StoreOptions<Value>): GroupedStream<Present<NewKey>, Value>;
-  /** Keeps the last value of each key. A null value deletes the row. */
+  /** Keeps the last value of each key. A null value deletes the row, and a record without a key is a bad record. */
   toTable(name: string, options?: TableOptions & StoreOptions<Present<Value>>): StoredTable<Present<Key>, Present<Value>>;
 
   /** Gives one result for each pair of records with the same key that are close in time. It has the later of their timestamps. */

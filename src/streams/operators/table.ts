@@ -7,6 +7,7 @@ import type { KeyFormat } from '../state/keys.ts';
 import type { Counter, Section } from '../state/store.ts';
 import { type DueEntry, TimeQueue } from '../state/time-queue.ts';
 import type { Codec } from '../state/values.ts';
+import { KEYLESS_RECORD } from '../task/losses.ts';
 import { type Item, itemOf, NO_HEADERS } from '../topology/item.ts';
 import type { Operator, Row, RowReader, Step } from '../topology/node.ts';
 import { RowVersions } from './row-versions.ts';
@@ -210,10 +211,7 @@ export class LatestTable extends StoredTable {
   }
 
   process(item: Item): void {
-    if (item.id === undefined) {
-      this.step.dropped();
-      return;
-    }
+    if (item.id === undefined) throw KEYLESS_RECORD;
     const text = this.#textOf?.();
     if (text === undefined) this.checked(item, item.value);
     else this.step.guard.checkText(item.id, text);

@@ -2,12 +2,14 @@
  * A table that keeps the old versions of its rows for a time. The store's sorted maps with the prefix `v` hold each key's versions under
  * their timestamps, as rows. The newest version is also stored under the prefix `t`, unless it is a delete.
  */
+
 import { AFTER_ALL } from '../state/disk.ts';
 import { type KeyFormat, timeText } from '../state/keys.ts';
 import type { Counter, Section, Store } from '../state/store.ts';
 import { type DueEntry, TimeQueue } from '../state/time-queue.ts';
 import { Trees } from '../state/trees.ts';
 import type { Codec } from '../state/values.ts';
+import { KEYLESS_RECORD } from '../task/losses.ts';
 import { type Item, itemOf } from '../topology/item.ts';
 import type { Operator, Row, RowReader, Step } from '../topology/node.ts';
 import { keyOfRow, ROWS, rememberSpelling, rowCodec, rowOf, type TableShape } from './table.ts';
@@ -52,8 +54,8 @@ export class VersionedTable implements Operator {
 
   process(item: Item): void {
     const { id, value, timestamp, headers } = item;
-    if (id === undefined) this.#step.dropped();
-    else if (timestamp < this.#time.value - this.#historyMs) this.#step.late(item);
+    if (id === undefined) throw KEYLESS_RECORD;
+    if (timestamp < this.#time.value - this.#historyMs) this.#step.late(item);
     else {
       const text = this.#textOf?.();
       const isNewest = (this.#versions.floor(id, AFTER_ALL)?.[0] ?? '') <= timeText(timestamp);

@@ -6,14 +6,15 @@ import { ROWS } from '../operators/table.ts';
 import { versionAt } from '../operators/versioned.ts';
 import type { StoreEntry } from '../state/disk.ts';
 import type { LocalStore } from '../state/local-store.ts';
-import { Cache, Store } from '../state/store.ts';
+import { Cache, counterKeyOf, Store } from '../state/store.ts';
 
 /**
  * A read of one store, by encoded keys: the row of one key (`get`), a range of rows (`range`), or the version of a row that was valid at
- * the time `asOf` (`version`).
+ * the time `asOf` (`version`). `counter` reads one of the store's counters, if it was ever written.
  */
 export type Lookup =
   | { readonly type: 'get'; readonly id: string }
+  | { readonly type: 'counter'; readonly id: string }
   | { readonly type: 'range'; readonly from: string; readonly to: string; readonly limit: number }
   | { readonly type: 'version'; readonly id: string; readonly asOf: number; readonly historyMs: number };
 
@@ -30,8 +31,8 @@ export async function answer(store: LocalStore, query: Query): Promise<StoreEntr
     return entries.map(([key, text]) => [key.slice(prefix.length), text]);
   }
   const text =
-    query.type === 'get'
-      ? store.get(prefix + query.id)
-      : versionAt(new Store(query.store, store, new Cache(0), false), query.historyMs, query.id, query.asOf);
+    query.type === 'version'
+      ? versionAt(new Store(query.store, store, new Cache(0), false), query.historyMs, query.id, query.asOf)
+      : store.get(query.type === 'get' ? prefix + query.id : counterKeyOf(query.id));
   return text === undefined ? [] : [[query.id, text]];
 }

@@ -8,7 +8,6 @@
  * starts, and gives it only to the members of its group. So each side knows that the other may join the application. The messages are not
  * encrypted unless the URL is `https`.
  */
-import { hex } from '../../base/bytes.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import type { Clock } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
@@ -48,7 +47,7 @@ export class QueryWire {
   readonly #fetch: Fetch;
 
   constructor(cryptography: Cryptography, clock: Clock, fetch: Fetch) {
-    this.key = hex(cryptography.randomBytes(32));
+    this.key = cryptography.randomBytes(32).toHex();
     this.#cryptography = cryptography;
     this.#clock = clock;
     this.#fetch = fetch;
@@ -56,8 +55,8 @@ export class QueryWire {
 
   /** Asks another instance. Throws INVALID_REQUEST if the query is too long. Any other error is worth a retry. */
   async ask(url: string, key: string, query: Query, signal: AbortSignal): Promise<StoreEntry[]> {
-    const nonce = hex(this.#cryptography.randomBytes(8));
-    const header = hex(new TextEncoder().encode(JSON.stringify({ query, atMs: this.#clock.wallMs(), nonce })));
+    const nonce = this.#cryptography.randomBytes(8).toHex();
+    const header = new TextEncoder().encode(JSON.stringify({ query, atMs: this.#clock.wallMs(), nonce })).toHex();
     if (header.length > MAX_HEADER_CHARS) throw new FlotillaError('INVALID_REQUEST', 'The key is too long to ask another instance for it.');
     const signature = this.#sign(key, header);
     const response = await this.#fetch(url, { headers: { [QUERY]: header, [SIGNATURE]: signature }, signal, redirect: 'error' });
@@ -83,7 +82,7 @@ export class QueryWire {
 
   async #respond(header: string, answer: (query: Query) => Promise<StoreEntry[]>): Promise<[status: number, body: string]> {
     try {
-      const bytes = Uint8Array.from(header.match(/../g) ?? [], (digits) => Number.parseInt(digits, 16));
+      const bytes = Uint8Array.fromHex(header);
       const { query, atMs } = JSON.parse(textOf(bytes)) as { readonly query: Query; readonly atMs: number };
       if (Math.abs(this.#clock.wallMs() - atMs) > MAX_AGE_MS)
         return [403, 'The clocks of the two instances differ by more than 5 minutes.'];
@@ -94,7 +93,7 @@ export class QueryWire {
   }
 
   #sign(key: string, text: string): string {
-    return hex(this.#cryptography.hmac('sha256', key, text));
+    return this.#cryptography.hmac('sha256', key, text).toHex();
   }
 
   #matches(signature: unknown, key: string, text: string): boolean {

@@ -1,7 +1,6 @@
 /** One running copy of an application. It deploys the topology, joins the group, and does both again when the topics change. */
 import { abortable } from '../../base/abort.ts';
 import { backoffMs } from '../../base/backoff.ts';
-import { hex } from '../../base/bytes.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
@@ -10,7 +9,7 @@ import type { Client, Status } from '../../client/index.ts';
 import { incidentKey } from '../../contracts/incidents.ts';
 import { streamsNames, type TaskStatus } from '../../contracts/streams-state.ts';
 import type { Compression } from '../../record/types.ts';
-import { type Deployment, deploy } from '../deploy/deployment.ts';
+import { deploy } from '../deploy/deployment.ts';
 import type { Query } from '../query/answer.ts';
 import { retryQuery } from '../query/router.ts';
 import { type Asker, type QueriesOf, type QueryOptions, queriesOf } from '../query/stores.ts';
@@ -117,7 +116,7 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
     base: Omit<InstanceContext, 'msLeftToClose' | 'erasure'>,
     { cryptography, fetch }: StreamsPlatform,
   ) {
-    this.id = hex(cryptography.randomBytes(4));
+    this.id = cryptography.randomBytes(4).toHex();
     this.#definition = definition;
     const msLeftToClose = () => (this.#closeByMs === undefined ? undefined : Math.max(0, this.#closeByMs - base.environment.monotonicMs()));
     this.#base = { ...base, msLeftToClose, erasure: this.#erasure };
@@ -230,37 +229,28 @@ export class StreamsInstance<Tables> implements AsyncDisposable {
 
   async #runInGroup(joined: () => void): Promise<void> {
     const { signal } = this.#closing;
-    const mayUpgrade = this.#member?.unattendedSinceMs !== undefined;
-    const deployer = { ...this.#base, signal, hasDeployed: this.#hasDeployed, mayUpgrade, misplaced: this.#misplaced };
+    const deployer = { ...this.#base, signal, hasDeployed: this.#hasDeployed, misplaced: this.#misplaced };
     const deployment = await deploy(this.#definition, deployer);
     const { version, standsAside } = deployment;
-    this.#hasDeployed ||= standsAside === undefined;
-    if (standsAside !== this.#member?.standsAside) this.#warnOf(standsAside);
+    this.#hasDeployed ||= !standsAside;
+    if (standsAside && !this.#member?.standsAside) this.#warnOutdated();
     const member = new Member(this.#base, deployment, {
       id: this.id,
       key: this.#wire.key,
-      fingerprint: standsAside ?? `version ${version}`,
+      fingerprint: standsAside ? 'outdated' : `version ${version}`,
     });
     this.#member = member;
     const duties = [runMaintenance, watchPlan, report, reportWaits].map((duty) => (stop: AbortSignal) => duty(member, stop));
     duties.push((stop) => this.#erasure.purge(member.context, stop));
-    if (standsAside === undefined) duties.push((stop) => this.#erasure.follow(member.context, stop));
+    if (!standsAside) duties.push((stop) => this.#erasure.follow(member.context, stop));
     if (this.#definition.incidents === undefined) duties.push((stop) => reportHealthy(member, stop));
     await runTogether([(stop) => member.run(stop, joined), ...duties], signal);
   }
 
-  #warnOf(standsAside: Deployment['standsAside']): void {
+  #warnOutdated(): void {
     const { application, log } = this.#base;
-    if (standsAside === 'outdated')
-      log.warn('streams.instance-outdated', {
-        application,
-        advice: 'Another instance has started with an edited topology. This one gets no more tasks.',
-      });
-    if (standsAside === 'upgrade')
-      log.warn('streams.upgrade-waiting', {
-        application,
-        advice: 'Instances of an older release keep the tasks until the last of them has stopped.',
-      });
+    const advice = 'Another instance has started with an edited topology. This one gets no more tasks.';
+    log.warn('streams.instance-outdated', { application, advice });
   }
 
   #current(): Member {

@@ -66,7 +66,7 @@ export class Member {
   readonly id: string;
   readonly context: Context;
   readonly roles = new Set<Role>();
-  readonly standsAside: Deployment['standsAside'];
+  readonly standsAside: boolean;
   readonly manifest: ManifestWatch;
   /** Since when no instance of the group has been able to take tasks, by the monotonic clock. Undefined while one can. */
   unattendedSinceMs: number | undefined;
@@ -157,7 +157,7 @@ export class Member {
   }
 
   get isOutdated(): boolean {
-    if (this.standsAside !== undefined) return this.standsAside === 'outdated';
+    if (this.standsAside) return true;
     return this.#routes !== undefined && this.#routes.fingerprint !== this.#self.fingerprint;
   }
 
@@ -166,8 +166,7 @@ export class Member {
    */
   run(signal: AbortSignal, joined: () => void): Promise<void> {
     const jobs = [(stop: AbortSignal) => this.#runInGroup(stop, joined)];
-    if (this.standsAside === undefined && this.context.plan.repartitions.length > 0)
-      jobs.push((stop) => this.#shared.exchange.progress.follow(stop));
+    if (!this.standsAside && this.context.plan.repartitions.length > 0) jobs.push((stop) => this.#shared.exchange.progress.follow(stop));
     return this.#globals.keepWhile((stop) => runTogether(jobs, stop), signal).finally(() => this.#ending.abort());
   }
 
@@ -198,7 +197,7 @@ export class Member {
   async #runInGroup(signal: AbortSignal, joined: () => void): Promise<void> {
     throwIfAborted(signal);
     const { client, environment, application, sessionTimeoutMs, standbys, version } = this.context;
-    const standsAside = this.standsAside !== undefined;
+    const { standsAside } = this;
     const { fingerprint } = this.#self;
     const placed = this.#tasks.map(({ name, subtopology }) => ({
       name,

@@ -37,7 +37,7 @@ export interface Routes {
   readonly peers: readonly Peer[];
   /** For each task, the index of its instance in `peers`. */
   readonly owners: Readonly<Record<string, number>>;
-  /** True if no instance can take tasks, because each is outdated or waits for an upgrade. */
+  /** True if no instance can take tasks, because each is outdated. */
   readonly isUnattended?: boolean;
 }
 

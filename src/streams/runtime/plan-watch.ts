@@ -29,13 +29,12 @@ export async function watchPlan(member: Member, signal: AbortSignal): Promise<vo
   for (await pause(environment, CHECK_INTERVAL_MS, signal); !signal.aborted; await pause(environment, CHECK_INTERVAL_MS, signal)) {
     const { standsAside, unattendedSinceMs = Number.POSITIVE_INFINITY } = member;
     const unattendedMs = environment.monotonicMs() - unattendedSinceMs;
-    if (standsAside === 'upgrade' && unattendedMs >= 0) throw new StalePlanError('No instance of an older release is left.');
-    if (standsAside === 'outdated' && unattendedMs >= MAX_UNATTENDED_MS)
+    if (standsAside && unattendedMs >= MAX_UNATTENDED_MS)
       throw invalid(
         `A newer topology of ${application} was deployed, but none of its instances runs. Start one, or start this one again to roll back.`,
       );
     try {
-      const deleted = standsAside === undefined ? await checkTopics(member, signal) : undefined;
+      const deleted = standsAside ? undefined : await checkTopics(member, signal);
       deletedSinceMs = deleted === undefined ? undefined : (deletedSinceMs ?? environment.monotonicMs());
       if (deletedSinceMs !== undefined && environment.monotonicMs() >= deletedSinceMs + DELETED_MS)
         throw new StalePlanError(`The topic ${deleted} was deleted.`);

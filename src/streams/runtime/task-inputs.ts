@@ -66,10 +66,10 @@ export class TaskInput implements InputStart {
    * Checks that the record's key belongs to this task's partition. Call it before the record is processed. @throws {@link StalePlanError}
    */
   checkKey({ key, offset }: SourceRecord): void {
-    if (!this.#checksKeys || key === null) return;
+    if (!this.#checksKeys) return;
     const { subtopology, partition } = this.#id;
     const placed = placedKeyOf(subtopology.inputs[this.index] as Input, key);
-    if (partitionOf(subtopology.partitioner, placed, subtopology.partitions) === partition) return;
+    if (placed === undefined || partitionOf(subtopology.partitioner, placed, subtopology.partitions) === partition) return;
     const { application, log } = this.#context;
     // The key is in the wrong partition. Normally the topology is then planned again, to repartition the topic. If the state's partitioner
     // is unknown, the key's state cannot be located, so the record is processed here. That is correct if all inputs use the same

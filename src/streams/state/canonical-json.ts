@@ -78,7 +78,7 @@ export class JsonTemplates {
     } catch {
       return;
     }
-    const pattern = new RegExp(`^${shape.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&').replaceAll('\0', PLAIN_VALUE)}$`);
+    const pattern = new RegExp(`^${shape.split('\0').map(RegExp.escape).join(PLAIN_VALUE)}$`);
     // `parts` alternates between literal text and the number of the pattern's group to insert.
     this.#templates.push({ shape, pattern, parts: withValues(canonicalJson(numbered), (group) => `\0${group}\0`).split('\0') });
   }

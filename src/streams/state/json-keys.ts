@@ -71,9 +71,7 @@ export class TopicKeys {
 
   /** Returns the key format for a serde. The same serde always gives the same object. */
   of(serde: Serde<unknown, never>): KeyFormat {
-    const format = this.#formats.get(serde) ?? (isJsonSerde(serde) ? this.#jsonKeys(serdeKeys(serde)) : serdeKeys(serde));
-    this.#formats.set(serde, format);
-    return format;
+    return this.#formats.getOrInsertComputed(serde, () => (isJsonSerde(serde) ? this.#jsonKeys(serdeKeys(serde)) : serdeKeys(serde)));
   }
 
   /**

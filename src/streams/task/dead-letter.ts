@@ -5,7 +5,6 @@ import { isError } from '../../base/realms.ts';
 import type { Data } from '../../client/index.ts';
 import { BATCH_HEADER_BYTES } from '../../record/batch.ts';
 import { BatchBuilder, recordsOf } from '../../record/builder.ts';
-import { crc32c } from '../../record/crc32c.ts';
 import { headersOfCopy } from '../../record/job-id.ts';
 import type { Compression } from '../../record/types.ts';
 import type { Output } from '../topology/node.ts';
@@ -89,7 +88,8 @@ function canProducerFit(letter: Output, { maxBytes, compressions }: DeadLetterTa
   if (batchBytesOf(letter) > MAX_RECORD_BYTES) return false;
   const headers = headersOfCopy(letter.headers.filter((header) => !isReason(header)));
   if (batchBytesOf({ ...letter, headers }) <= maxBytes) return true;
-  const builder = new BatchBuilder({ crc32c });
+  // Only the size of the records matters, so the batch needs no checksum.
+  const builder = new BatchBuilder({ crc32c: () => 0 });
   builder.append(bytesOf(letter.key), bytesOf(letter.value), headers, letter.timestamp);
   const records = recordsOf(builder.view());
   return compressions.some((codec) => BATCH_HEADER_BYTES + codec.compress(records).length <= maxBytes);

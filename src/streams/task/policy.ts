@@ -19,8 +19,8 @@ export interface Policies {
   readonly onError: Policy;
   readonly onLate: Policy;
   /**
-   * By their names, the steps whose grace the user has not chosen. Nobody has agreed to lose their late records, so these fail with the
-   * step's error, and `onError` applies. Only SQL has such steps.
+   * The steps whose grace or history the user has not chosen, by name. Nobody has agreed to lose their late records, so such a record
+   * fails with the step's error, and `onError` applies.
    */
   readonly lateErrors?: ReadonlyMap<string, Error> | undefined;
   /**

@@ -36,7 +36,10 @@ export class Router {
         this.#routes.set(topic, () => id.partition);
       else if (partitioner !== undefined && kind === 'copy') {
         const input = readerOf(plan, topic)?.inputs.find((each) => each.topic === topic) as Input;
-        this.#routes.set(topic, ({ key }) => (key === null ? this.#next(count) : partitionOf(partitioner, placedKeyOf(input, key), count)));
+        this.#routes.set(topic, ({ key }) => {
+          const placed = placedKeyOf(input, key);
+          return placed === undefined ? this.#next(count) : partitionOf(partitioner, placed, count);
+        });
       } else if (partitioner === 'crc32' || (partitioner !== undefined && orderedTopics.includes(topic)))
         this.#routes.set(
           topic,

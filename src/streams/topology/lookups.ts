@@ -41,3 +41,12 @@ export function loadableTopicsOf(graph: Graph): string[] {
   const ordered = topicsBeforeAll(graph.nodes.filter(needsOrder));
   return [...topicsBeforeAll(tables)].filter((topic) => !ordered.has(topic));
 }
+
+/** Returns the errors of the lookups whose history nobody has chosen. See `Policies.lateErrors`. */
+export function lookupErrorsOf({ nodes }: Graph): Map<string, Error> {
+  const advice = "Give the join a longer history, or history: 'none' to join the newest row. To skip such records, set onLate.";
+  const error = new RangeError(
+    `The table's row has changed since the record's time, and that version of it is not kept any more. ${advice}`,
+  );
+  return new Map(nodes.filter(({ isHistoryImplied }) => isHistoryImplied).map(({ name = '' }) => [name, error]));
+}

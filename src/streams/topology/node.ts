@@ -192,6 +192,8 @@ export interface Source {
   readonly load?: Loader | undefined;
   /** Returns the bytes that are hashed to choose the partition of a key's state. Absent if the key's own bytes are hashed. */
   readonly partitionKeyOf?: ((key: Uint8Array) => Uint8Array) | undefined;
+  /** Set if the records without a key share a state: the bytes that are hashed to choose its partition. */
+  readonly keylessKey?: Uint8Array | undefined;
   /** Decodes a record. Returns undefined if it is dropped, and throws if it is invalid. */
   read(record: SourceRecord, needsId: boolean, partition: number): Item | undefined;
 }
@@ -234,6 +236,8 @@ export interface NodeSpec {
   readonly tables?: readonly Node[];
   /** Set if the node looks up the rows of its records' times: how long `tables` must keep the earlier versions of their rows. */
   readonly historyMs?: number | undefined;
+  /** True if `historyMs` is the default, so that nobody has agreed to lose the records that are older. */
+  readonly isHistoryImplied?: boolean;
   /** The name of the global table that the node reads. */
   readonly global?: string;
   /**

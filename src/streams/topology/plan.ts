@@ -62,8 +62,9 @@ export function keeperOf({ subtopologies }: Plan, store: string): Subtopology | 
   return subtopologies.find(({ stores }) => stores.some(({ name }) => name === store));
 }
 
-/** Returns the bytes that are hashed to choose the partition for a key of this input. */
-export function placedKeyOf({ decoders }: Input, key: Uint8Array): Uint8Array {
+/** Returns the bytes that are hashed to choose the partition for a key of this input, or undefined if any partition will do. */
+export function placedKeyOf({ decoders }: Input, key: Uint8Array | null): Uint8Array | undefined {
+  if (key === null) return decoders.find(({ keylessKey }) => keylessKey !== undefined)?.keylessKey;
   for (const { partitionKeyOf } of decoders) if (partitionKeyOf !== undefined) return partitionKeyOf(key);
   return key;
 }

@@ -10,9 +10,8 @@ import { installed, type Plugin } from '../../connect/config/plugins.ts';
 import type { RawConfig, System } from '../../connect/index.ts';
 import { createInspector, type Validation } from '../../connect/task/inspector.ts';
 import { type JobPlatform, runJob } from '../../connect/task/run-job.ts';
-import { nodeCompressions } from '../../platform/compression/codecs.ts';
-import { nativeCompressions } from '../../platform/compression/native.ts';
-import { nativeCrc32c } from '../../platform/crc32c.ts';
+import { allCompressions } from '../../platform/compression/all.ts';
+import { crc32c } from '../../platform/crc32c.ts';
 import { CompressionTable } from '../../record/compression.ts';
 import { nodeSystem } from '../../worker/system/system.ts';
 import { type Duration, millisecondsOf } from '../clock.ts';
@@ -192,10 +191,7 @@ export class TestConnect implements AsyncDisposable {
     const host = `worker-${id}-${++this.#started}`;
     const machine = world.client(host);
     const { environment } = machine;
-    const client = await Client.open(
-      { ...machine, compression: new CompressionTable([...nodeCompressions, ...nativeCompressions]), crc32c: nativeCrc32c },
-      { bootstrap },
-    );
+    const client = await Client.open({ ...machine, compression: new CompressionTable(allCompressions), crc32c }, { bootstrap });
     const platform = this.#platform(id, client, environment);
     const killed = new AbortController();
     const runtime = await ConnectRuntime.start({

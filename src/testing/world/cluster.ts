@@ -6,8 +6,8 @@ import type { BrokerOptions } from '../../broker/assembly/options.ts';
 import { type Broker, type ServedTransport, startBroker } from '../../broker/broker.ts';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
 import { brokerCompressions } from '../../platform/compression/reused/codecs.ts';
-import { crc32 } from '../../platform/crc32.ts';
-import { nativeCrc32c } from '../../platform/crc32c.ts';
+import { builtInCrc32 as crc32 } from '../../platform/crc32.ts';
+import { crc32c } from '../../platform/crc32c.ts';
 import { AesCipher } from '../../platform/object-store/cipher.ts';
 import type { Lane, MakeCore, PeerIdentity } from '../../raft/types.ts';
 import { inlineCompute } from '../../record/cleaning.ts';
@@ -185,11 +185,7 @@ export class SimCluster {
       config,
       environment,
       disk: diskOfProcess(disk, environment),
-      openStateStore: async (path) => {
-        const store = machine.stores.get(path) ?? new MemoryStateStore();
-        machine.stores.set(path, store);
-        return store;
-      },
+      openStateStore: async (path) => machine.stores.getOrInsertComputed(path, () => new MemoryStateStore()),
       connect: this.network.connectFrom(host, environment),
       createTransport: (options) => {
         if (!machine.apart && !this.mayTakePart(machine, options.identity)) throw new StoppedBeforeJoin();
@@ -205,9 +201,9 @@ export class SimCluster {
       openTokenVerifier: this.#options.openTokenVerifier,
       remote: { openStore: async (url) => this.stores.at(url).open(environment), cipher },
       crc32,
-      crc32c: nativeCrc32c,
+      crc32c,
       compression,
-      compute: inlineCompute({ compression, crc32c: nativeCrc32c }),
+      compute: inlineCompute({ compression, crc32c }),
       cryptography,
       log: (this.#options.log ?? silentLogger).child({ broker: id, ...(this.copies.has(machine) && { host }) }),
       makeCore: machine.apart ? undefined : this.#options.makeCore,
@@ -362,7 +358,7 @@ export class SimCluster {
     const environment = new VirtualEnvironment(this.time, this.random.fork());
     environment.name = name;
     const connect = this.network.connectFrom(name, environment);
-    return { environment, connect, confidential: true, cryptography: seededCryptography(environment) };
+    return { environment, connect, crc32c, confidential: true, cryptography: seededCryptography(environment) };
   }
 
   #watched(from: SimMachine, transport: ServedTransport): ServedTransport {

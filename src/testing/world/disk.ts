@@ -141,8 +141,7 @@ export class SimDisk implements Disk {
     const copies = new Map<Inode, Inode>();
     for (const [path, inode] of names.entries()) {
       if (!names.reaches(path)) continue;
-      const copy = copies.get(inode) ?? copyOf(inode, path);
-      copies.set(inode, copy);
+      const copy = copies.getOrInsertComputed(inode, () => copyOf(inode, path));
       this.#names.set(path, copy);
     }
     this.#durableNames = new Names(this.#names.entries());

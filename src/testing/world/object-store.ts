@@ -230,9 +230,7 @@ export class SimStores {
   }
 
   at(url: string): SimObjectStore {
-    const store = this.#byUrl.get(url) ?? new SimObjectStore(url, this.#random.fork());
-    this.#byUrl.set(url, store);
-    return store;
+    return this.#byUrl.getOrInsertComputed(url, () => new SimObjectStore(url, this.#random.fork()));
   }
 }
 

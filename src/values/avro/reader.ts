@@ -75,8 +75,7 @@ class ReaderCompiler {
 
   /** Compiles a record's reader. Its fields are compiled on first use, so that recursive types do not recurse for ever. */
   #record(reader: RecordType, writer: RecordType): ReadAvroValue {
-    const byWriter = this.#records.get(reader) ?? new Map<RecordType, ReadAvroValue>();
-    this.#records.set(reader, byWriter);
+    const byWriter = this.#records.getOrInsertComputed(reader, () => new Map<RecordType, ReadAvroValue>());
     let fields: ReadAvroValue | undefined;
     const count = writer.fields.size;
     const read: ReadAvroValue =

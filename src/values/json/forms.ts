@@ -90,11 +90,7 @@ export function indexOf(union: UnionType): UnionIndex {
   if (known !== undefined) return known;
   const types = union.branches.map(({ type }) => type);
   const byShape = new Map<JsonValueKind, number[]>();
-  for (const [at, shape] of types.map(shapeOfType).entries()) {
-    const positions = byShape.get(shape) ?? [];
-    positions.push(at);
-    byShape.set(shape, positions);
-  }
+  for (const [at, shape] of types.map(shapeOfType).entries()) byShape.getOrInsert(shape, []).push(at);
   const rank = (at: number) => rankOf(types[at] as Type);
   const numbers = (byShape.get('number') ?? []).toSorted((a, b) => rank(a) - rank(b));
   const strings = byShape.get('string') ?? [];

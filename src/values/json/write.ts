@@ -1,5 +1,4 @@
 /** Converts a typed value to JSON, or to a JavaScript value. `fromJson` reads the result as the same value. */
-import { toBase64 } from '../../base/base64.ts';
 import { JsonNumber } from '../../base/json/tree.ts';
 import type { Decimal } from '../decimal.ts';
 import { DOUBLE_DIGITS, shortFloat, toLatin1, uuidBytes } from '../scalars.ts';
@@ -116,7 +115,7 @@ function integerJson(value: number | bigint, { isJavaScript, exact = String }: S
 
 function bytesJson(bytes: Uint8Array, { form, isJavaScript }: Spelling): unknown {
   if (isJavaScript) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  return form === 'readable' ? toBase64(bytes) : toLatin1(bytes);
+  return form === 'readable' ? bytes.toBase64() : toLatin1(bytes);
 }
 
 function decimalJson(decimal: Decimal, { form, exact }: Spelling): unknown {

@@ -24,8 +24,7 @@ const registries = new WeakMap<ProtobufCodec, Registry>();
  * messages.
  */
 export function protobufConverter(codec: ProtobufCodec, name: string | undefined): Converter {
-  const registry = registries.get(codec) ?? withWrapper(codec.registry);
-  registries.set(codec, registry);
+  const registry = registries.getOrInsertComputed(codec, () => withWrapper(codec.registry));
   const show = (body: Uint8Array, spelling: Spelling, useProtoFieldName: boolean) => {
     const { message, bytes } = codec.open(body);
     const json = decodeJson(registry, message, bytes, useProtoFieldName);

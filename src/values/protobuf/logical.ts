@@ -1,5 +1,5 @@
 /** The well-known messages that stand for a decimal, a date or a time, and their texts. */
-import { fromLenientBase64, toBase64 } from '../../base/base64.ts';
+import { fromLenientBase64 } from '../../base/base64.ts';
 import { Decimal } from '../decimal.ts';
 import { parseDate, parseTime, timeText } from '../times.ts';
 import type { TimeType, Type } from '../types.ts';
@@ -31,7 +31,7 @@ export const LOGICAL_MESSAGES: ReadonlyMap<string, LogicalMessage> = new Map<str
       },
       fromText(text) {
         const decimal = Decimal.parse(text);
-        return decimal && { value: toBase64(decimal.toBytes()), precision: decimal.precision, scale: decimal.scale };
+        return decimal && { value: decimal.toBytes().toBase64(), precision: decimal.precision, scale: decimal.scale };
       },
     },
   ],

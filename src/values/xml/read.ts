@@ -1,4 +1,5 @@
 /** Reads an XML document as a type. Namespace prefixes are ignored, and a field may be an attribute or an element. */
+import { getBOMEncoding } from '@exodus/bytes/encoding-lite.js';
 import { parseXml, XmlElement, XmlError, XmlText } from '@rgrove/parse-xml';
 import { quoted } from '../../base/format-value.ts';
 import { Mismatch, type PathStep, within } from '../../schema/mismatch.ts';
@@ -47,9 +48,8 @@ export function readXmlElements(type: Type, bytes: Uint8Array, name: string): Va
 /** Decodes a document. The encoding comes from the byte order mark, or else from the XML declaration, and defaults to UTF-8. */
 function decodeDocument(bytes: Uint8Array): string {
   const start = String.fromCharCode(...bytes.subarray(0, 100));
-  const marked = { '\xff\xfe': 'utf-16le', '\xfe\xff': 'utf-16be' }[start.slice(0, 2)];
   // Ignore a declaration of UTF-16 without a byte order mark. It is left over from before the text was saved in another encoding.
-  const encoding = marked ?? /^\s*<\?xml[^>]*encoding=["'](?!utf-16)([\w-]+)/i.exec(start)?.[1] ?? 'utf-8';
+  const encoding = getBOMEncoding(bytes) ?? /^\s*<\?xml[^>]*encoding=["'](?!utf-16)([\w-]+)/i.exec(start)?.[1] ?? 'utf-8';
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
@@ -172,9 +172,7 @@ function byName(nodes: readonly XmlNode[], nameOf: (name: string) => string): Ma
   const groups = new Map<string, XmlNode[]>();
   for (const node of nodes) {
     const name = nameOf(node.name);
-    const group = groups.get(name) ?? [];
-    group.push(node);
-    groups.set(name, group);
+    groups.getOrInsert(name, []).push(node);
   }
   return groups;
 }

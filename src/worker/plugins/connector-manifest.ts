@@ -19,20 +19,12 @@ interface PackageJson {
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }
 
-/**
- * Reads the folder's package.json. Earlier releases used a connector.json instead, which takes precedence if the folder has one. Returns
- * undefined if it has neither.
- */
+/** Reads the folder's package.json. Returns undefined if it has none. */
 export function readConnectorManifest(folder: string): ConnectorManifest | undefined {
-  const older = readJson<PackageJson & Pick<ConnectorManifest, 'optional'>>(join(folder, 'connector.json'));
-  if (older !== undefined) return { dependencies: {}, ...older };
-  const manifest = readJson<PackageJson>(join(folder, 'package.json'));
-  if (manifest === undefined) return undefined;
+  const path = join(folder, 'package.json');
+  if (!existsSync(path)) return undefined;
+  const manifest = JSON.parse(readFileSync(path, 'utf8')) as PackageJson;
   const { description, license, dependencies, optionalDependencies = {} } = manifest;
   const libraries = Object.entries({ ...dependencies, ...optionalDependencies }).sort(([a], [b]) => (a < b ? -1 : 1));
   return { description, license, dependencies: Object.fromEntries(libraries), optional: Object.keys(optionalDependencies) };
-}
-
-function readJson<Content>(path: string): Content | undefined {
-  return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as Content) : undefined;
 }

@@ -1,6 +1,6 @@
 /** Loads the modules of `flotilla.sql.functions`, for a worker and for `flotilla sql test`. */
 import { realpathSync } from 'node:fs';
-import nodeModule from 'node:module';
+import { createRequire, registerHooks } from 'node:module';
 import { resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
@@ -51,7 +51,7 @@ function loadExports(file: string, check: Check): unknown[] {
   check(file);
   hook();
   loaded.set(pathToFileURL(file).href, check);
-  const exports: Record<string, unknown> = Object(nodeModule.createRequire(file)(file));
+  const exports: Record<string, unknown> = Object(createRequire(file)(file));
   return [exports, ...Object.values(exports), ...Object.values(Object(exports['default']))].flat();
 }
 
@@ -61,12 +61,10 @@ function loadExports(file: string, check: Check): unknown[] {
  */
 function hook(): void {
   if (isHooked) return;
-  if (typeof nodeModule.registerHooks !== 'function')
-    throw new Error(`They need Node 22.15 or newer, and this is ${process.versions.node}.`);
   isHooked = true;
   Reflect.set(globalThis, Symbol.for(API_URL), api);
   const source = `export const { ${Object.keys(api).join(', ')} } = globalThis[Symbol.for('${API_URL}')];`;
-  nodeModule.registerHooks({
+  registerHooks({
     resolve(specifier, context, next) {
       const check = loaded.get(context.parentURL ?? '');
       if (check === undefined) return next(specifier, context);

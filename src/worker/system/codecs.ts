@@ -5,8 +5,7 @@ import zlib from 'node:zlib';
 import type { Codec, Codecs } from '../../connect/index.ts';
 import { gzipCompression, zstdCompression } from '../../platform/compression/codecs.ts';
 import { snappyCompression } from '../../platform/compression/snappy.ts';
-import { lz4Library } from '../../platform/native/lz4-library.ts';
-import { snappyLibrary } from '../../platform/native/snappy-library.ts';
+import { lz4Library, snappyLibrary } from '../../platform/native/napi-library.ts';
 
 const CHUNK = { chunkSize: 64 << 10 };
 

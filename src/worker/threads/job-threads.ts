@@ -43,8 +43,8 @@ const STOP_MS = 10_000;
  */
 const BALANCE_MS = 5_000;
 /**
- * The fraction of the stall timeout for which a thread with several connectors may be blocked. Its connectors are then spread over new
- * threads, which fails no task.
+ * The fraction of the stall timeout for which a thread with several connectors may compute without a pause. Its connectors are then spread
+ * over new threads, which fails no task. Only CPU time counts: on a busy machine, new threads would wait even longer and be split again.
  */
 const SHARED_STALL_PART = 1 / 6;
 const MIN_STALL_MS = 1_000;
@@ -135,7 +135,7 @@ export class JobThreads implements JobHost {
     if (isCrowded) for (const { stop } of known.runs.values()) stop.abort();
     if (member.key !== shared.first.key) {
       shared.wasShared = true;
-      shared.thread.stallTimeoutMs = Math.max(MIN_STALL_MS, Math.round(this.#options.stallTimeoutMs * SHARED_STALL_PART));
+      shared.thread.busyLimitMs = Math.max(MIN_STALL_MS, Math.round(this.#options.stallTimeoutMs * SHARED_STALL_PART));
     }
     return shared;
   }

@@ -69,13 +69,16 @@ export class PluginThread {
   hasEnded = false;
   /** Set if the thread has ended through its own fault. The calls to it reject with this. */
   failure: Error | undefined;
-  stallTimeoutMs: number;
+  /** If set, the thread is also ended once it has used this much CPU time without a heartbeat. */
+  busyLimitMs: number | undefined;
   onEnd: (() => void) | undefined;
   readonly #worker: Worker;
   readonly #options: ThreadOptions;
   readonly #watch: NodeJS.Timeout;
   /** The time since the last heartbeat. It is counted in timer ticks, so that a pause of the whole process does not count. */
   #silentMs = 0;
+  /** The thread's CPU time at its first missed heartbeat. Each heartbeat replaces the object, so that a late measurement is dropped. */
+  #silence: { firstCpuMs?: number } = {};
   #worked = { active: 0, idle: 0 };
   #hasStarted = false;
   #beatsOverLimit = 0;
@@ -87,7 +90,6 @@ export class PluginThread {
     const maxYoungGenerationSizeMb = hasRoom ? LARGE_YOUNG_GENERATION_MB : YOUNG_GENERATION_MB;
     const resourceLimits = { maxOldGenerationSizeMb: memoryLimitMb, maxYoungGenerationSizeMb };
     this.#options = options;
-    this.stallTimeoutMs = options.stallTimeoutMs;
     this.#worker = new Worker(url, { ...start, name, workerData: settings, resourceLimits });
     this.channel = new Channel<WorkerCalls, ThreadCalls>(this.#worker, {
       ...services,
@@ -128,15 +130,31 @@ export class PluginThread {
   #beat(bufferBytes: number): void {
     this.#hasStarted = true;
     this.#silentMs = 0;
+    this.#silence = {};
     this.#beatsOverLimit = bufferBytes > this.#options.memoryLimitMb * 2 ** 20 ? this.#beatsOverLimit + 1 : 0;
     if (this.#beatsOverLimit >= BEATS_OVER_LIMIT) this.#failForMemory('buffers');
   }
 
   #tick(): void {
     this.#silentMs += BEAT_MS;
-    if (this.#silentMs <= (this.#hasStarted ? this.stallTimeoutMs : START_MS) + BEAT_MS) return;
+    const { stallTimeoutMs } = this.#options;
+    if (this.#silentMs > (this.#hasStarted ? stallTimeoutMs : START_MS) + BEAT_MS) this.#failForStall(stallTimeoutMs);
+    else if (this.#hasStarted && this.#silentMs > BEAT_MS && this.busyLimitMs !== undefined) void this.#checkBusyTime(this.busyLimitMs);
+  }
+
+  async #checkBusyTime(limitMs: number): Promise<void> {
+    const silence = this.#silence;
+    // The call rejects if the thread has ended.
+    const usage = await this.#worker.cpuUsage().catch(() => undefined);
+    if (usage === undefined || silence !== this.#silence) return;
+    const cpuMs = (usage.user + usage.system) / 1_000;
+    silence.firstCpuMs ??= cpuMs;
+    if (cpuMs - silence.firstCpuMs > limitMs) this.#failForStall(limitMs);
+  }
+
+  #failForStall(limitMs: number): void {
     const advice = 'Look for an endless loop, or raise flotilla.connect.stall.timeout.ms.';
-    this.#fail(`The plugin blocked its thread for more than ${this.stallTimeoutMs} ms, so the thread was ended. ${advice}`);
+    this.#fail(`The plugin blocked its thread for more than ${limitMs} ms, so the thread was ended. ${advice}`);
   }
 
   #failForMemory(what: string): void {

@@ -12,7 +12,6 @@ import { createInspector, infoOf } from '../../connect/task/inspector.ts';
 import type { Job, Supervisor } from '../../connect/task/job.ts';
 import { runJob, traceOf } from '../../connect/task/run-job.ts';
 import type { VerifyProgress } from '../../contracts/connect-verify.ts';
-import { logCodecFallbacksTo } from '../../platform/native/loading.ts';
 import { BufferWatch } from '../../platform/process/buffer-watch.ts';
 import { keepRecordsYoung } from '../../platform/process/heap.ts';
 import { type ImportModule, PluginLoader } from '../plugins/loader.ts';
@@ -75,7 +74,6 @@ class Server {
     process.on('uncaughtException', crash).on('unhandledRejection', crash);
     capture(process.stdout, this.#secrets.redact, (text) => this.#printer().info('plugin.printed', { text }));
     capture(process.stderr, this.#secrets.redact, (text) => this.#printer().warn('plugin.printed', { text }));
-    logCodecFallbacksTo(this.#own.log.logger);
     setInterval(beat, BEAT_MS);
     beat();
   }

@@ -9,7 +9,6 @@ import { metadata } from '../../../src/kafka/api/metadata.ts';
 import { saslAuthenticate } from '../../../src/kafka/api/sasl-authenticate.ts';
 import { saslHandshake } from '../../../src/kafka/api/sasl-handshake.ts';
 import { shareFetch } from '../../../src/kafka/api/share-fetch.ts';
-import { TEAMS_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { KafkaCaller } from '../../kafka/caller.ts';
 import { aclOf, asBob, BOB, GuardedCluster } from './guarded-cluster.ts';
 import { mockToken, WITH_TOKENS, withExpiry } from './mock-issuer.ts';
@@ -190,7 +189,7 @@ test("a Kafka worker that loses the queue's group during a long poll gets no rec
   expect([errorCode, responses.flatMap(({ partitions }) => partitions.flatMap((each) => each.acquiredRecords))]).toEqual([0, []]);
 });
 
-test('wildcards, nested groups and everything below the feature level are refused', async () => {
+test('wildcards and nested groups are refused', async () => {
   await using world = await withTeams();
   const { acls, users } = world.admin;
   const refuses = (code: string, change: Promise<unknown>) => expect(world.settle(change)).rejects.toMatchObject({ code });
@@ -198,8 +197,4 @@ test('wildcards, nested groups and everything below the feature level are refuse
   for (const change of [{ add: ['Group:ops'] }, { add: ['*'] }, { add: ['a'], remove: ['a'] }])
     await refuses('INVALID_REQUEST', users.alterGroup('shop', change));
   await refuses('INVALID_REQUEST', acls.checkOwner({ principal: 'alice', stamp: '{"after":0,"claim":null}' }));
-  Object.assign(world.served.broker.metadata.image, { featureLevel: TEAMS_LEVEL - 1 });
-  for (const acl of [ruleOf('shop', 'read topic a'), aclOf('read secret env:A')]) await refuses('UNSUPPORTED_VERSION', acls.create(acl));
-  await refuses('UNSUPPORTED_VERSION', users.alterGroup('shop', { add: ['alice'] }));
-  await refuses('UNSUPPORTED_VERSION', users.revoke('alice'));
 });

@@ -1,5 +1,4 @@
 /** A rig for logins. The test moves the clock, writes the metadata and reads the audit log. */
-import { toBase64 } from '../../../src/base/base64.ts';
 import type { Cryptography } from '../../../src/base/cryptography.ts';
 import type { ClusterId } from '../../../src/base/ids.ts';
 import type { TokenVerification } from '../../../src/base/token-verifier.ts';
@@ -110,7 +109,7 @@ export class LoginRig {
       type: 'addToken',
       token: { tokenId, owner, requester: owner, renewers: [], issuedMs, expiresMs, maxExpiresMs: expiresMs },
     });
-    return toBase64(tokenHmac(nodeCryptography, this.config.security.tokens!.key, tokenId));
+    return tokenHmac(nodeCryptography, this.config.security.tokens!.key, tokenId).toBase64();
   }
 
   /** Moves the clock until the promise has settled, in steps of 25 ms. Returns its value or its error. */
@@ -137,7 +136,7 @@ export function scramClient(mechanism: ScramMechanism, name: string, password: s
       const [nonce, salt = ''] = server.split(',');
       const clientKey = hmac(algorithm, await quickly(algorithm, password, Buffer.from(salt.slice(2), 'base64'), 1), 'Client Key');
       const signature = hmac(algorithm, hash(algorithm, clientKey), `${bare},${server},c=biws,${nonce}`);
-      return Buffer.from(`c=biws,${nonce},p=${toBase64(clientKey.map((byte, at) => byte ^ (signature[at] ?? 0)))}`);
+      return Buffer.from(`c=biws,${nonce},p=${clientKey.map((byte, at) => byte ^ (signature[at] ?? 0)).toBase64()}`);
     },
   };
 }

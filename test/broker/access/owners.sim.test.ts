@@ -4,7 +4,6 @@ import { type Caller, Rights, resolveOwner } from '../../../src/admin/rights.ts'
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { SaslOptions } from '../../../src/client/index.ts';
 import { alterUserScramCredentials } from '../../../src/kafka/api/alter-user-scram-credentials.ts';
-import { TEAMS_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { aclOf, BOB, GuardedCluster } from './guarded-cluster.ts';
 import { mockToken, WITH_TOKENS } from './mock-issuer.ts';
 
@@ -60,7 +59,7 @@ test("a name that cannot log in is unknown, unless it came with a certificate at
   expect(await world.statesOf(gone, { ...gone, stamp }, { principal: 'User:bob', host })).toEqual(['unknown', 'present', 'present']);
 });
 
-test('allow.everyone.if.no.acl.found opens no secret, path or cloud identity, and below the feature level all are open', async () => {
+test('allow.everyone.if.no.acl.found opens no secret, path or cloud identity', async () => {
   await using world = await withWorker({ 'allow.everyone.if.no.acl.found': 'true' });
   const rights = () => new Rights(world.access, { principal: 'User:carol', host });
   const types = ['topic', 'secret', 'path', 'cloud-identity'] as const;
@@ -69,8 +68,6 @@ test('allow.everyone.if.no.acl.found opens no secret, path or cloud identity, an
   await world.settle(world.admin.acls.create([{ ...aclOf('read secret shop/*'), principal: 'carol' }, aclOf('write path shop/*')]));
   expect(await allowed()).toEqual([true, true, false, false]);
   expect(await world.settle(Promise.all(['shop/a', 'b'].map((path) => rights().isCovered('path', path, signal))))).toEqual([true, false]);
-  Object.assign(world.served.broker.metadata.image, { featureLevel: TEAMS_LEVEL - 1 });
-  expect(await allowed()).toEqual([true, true, true, true]);
 });
 
 test('a refusal takes one question', async () => {

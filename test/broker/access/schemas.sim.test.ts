@@ -1,4 +1,5 @@
 /** Tests the rights for the schema registry, and who may call on behalf of another user. */
+
 import { create } from '@bufbuild/protobuf';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CallerChannels, ON_BEHALF_HEADER } from '../../../src/broker/access/brokers/on-behalf.ts';
@@ -8,7 +9,7 @@ import { Logins, RenewRequestSchema } from '../../../src/gen/flotilla/v1/login_p
 import { Schemas } from '../../../src/gen/flotilla/v1/schema_pb.ts';
 import { ReadSchemasRequestSchema, SchemaPeers } from '../../../src/gen/flotilla/v1/schema_peers_pb.ts';
 import { Clients } from '../../../src/http/api/clients.ts';
-import { SCHEMAS_LEVEL } from '../../../src/metadata/feature-levels.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import type { RpcChannel } from '../../../src/rpc/types.ts';
 import { topicOfSubject } from '../../../src/schema/framing.ts';
 import { recordSchema, requestRegistry } from '../schemas/registry-requests.ts';
@@ -68,7 +69,7 @@ describe('on behalf of a caller', () => {
     await guarded.topic('spread', 3);
     await guarded.grant('describe topic spread', 'write topic orders');
     const { bootstrap, connect } = guarded.served.callerChannels.of(alice);
-    const client = await guarded.settle(Client.open({ environment: guarded.served.broker.environment, connect }, { bootstrap }));
+    const client = await guarded.settle(Client.open({ crc32c, environment: guarded.served.broker.environment, connect }, { bootstrap }));
     const producer = client.producer();
     const sendToAll = () =>
       guarded.settle(Promise.allSettled([0, 1, 2].map((partition) => producer.send('spread', { value: 'v', partition }))));
@@ -132,12 +133,5 @@ describe('the client that a broker runs for a caller over HTTP', () => {
     using long = await guarded.settle(clients.lease(alice));
     await guarded.cluster.time.run(61_000);
     expect(await guarded.settle(long.client.admin.whoAmI())).toEqual({ principal: 'User:alice' });
-  });
-
-  test('is refused while an older broker could mistake its calls for a broker’s own', async () => {
-    const { broker } = guarded.served;
-    const metadata = Object.create(broker.metadata, { image: { value: { ...broker.metadata.image, featureLevel: SCHEMAS_LEVEL - 1 } } });
-    const clients = new Clients({ ...guarded.served, broker: { ...broker, metadata } });
-    await expect(guarded.settle(clients.lease(alice))).rejects.toMatchObject({ code: 'UNSUPPORTED_VERSION' });
   });
 });

@@ -8,8 +8,6 @@ import { deleteAcls } from '../../../src/kafka/api/delete-acls.ts';
 import { describeAcls } from '../../../src/kafka/api/describe-acls.ts';
 import { describeGroups } from '../../../src/kafka/api/describe-groups.ts';
 import { metadata } from '../../../src/kafka/api/metadata.ts';
-import { WORKERS_LEVEL } from '../../../src/metadata/feature-levels.ts';
-import type { MetadataStore } from '../../../src/metadata/view.ts';
 import { asBob, BOB, GuardedCluster, textOfResponse } from './guarded-cluster.ts';
 
 const ORDERS = { principal: 'User:alice', resourceType: 'connector', resourceName: 'orders' } as const;
@@ -24,18 +22,6 @@ describe('an ACL on a connector', () => {
     const stored = [{ ...ORDERS, operation: 'alter', host: '*', patternType: 'literal', permission: 'allow' }];
     expect(await guarded.settle(acls.list())).toEqual(stored);
     expect(await guarded.settle(acls.delete({ resourceType: 'connector' }))).toEqual(stored);
-  });
-
-  test('can be checked below feature level 10, but not created', async () => {
-    await using guarded = await GuardedCluster.open();
-    const { acls } = (await guarded.client({ sasl: BOB })).admin;
-    // A cluster of this release starts at the highest level, so the lower one goes straight into this broker's copy of the metadata.
-    Object.assign((guarded.served.broker.metadata as MetadataStore).image, { featureLevel: WORKERS_LEVEL - 1 });
-    await expect(guarded.settle(acls.create({ ...ORDERS, operation: 'alter' }))).rejects.toMatchObject({
-      code: 'UNSUPPORTED_VERSION',
-      message: expect.stringMatching(/feature level 10.*flotilla feature upgrade/),
-    });
-    expect(await guarded.settle(acls.check({ ...ORDERS, operation: 'alter' }))).toMatchObject({ allowed: false, reason: 'no-match' });
   });
 
   test("cannot be listed, deleted or created with Kafka's protocol", async () => {

@@ -193,16 +193,6 @@ describe('a pinned backup', () => {
   });
 });
 
-it('refuses a pin and a schedule while a controller of an earlier release could ignore them', async () => {
-  await using world = await start(1, { 'flotilla.backup.interval.ms': '1h' });
-  await world.create('a');
-  // A cluster of this release starts at the highest level, so the lower one goes straight into the broker's copy of the metadata.
-  Object.assign((await world.broker()).metadata.image, { featureLevel: 16 });
-  await world.sim.refused(world.admin.createBackup({ pin: true }), 'UNSUPPORTED_VERSION', /was made, but pinning it failed.*level 17/);
-  const set = { 'flotilla.backup.keep': '1d:7d' };
-  await world.sim.refused(world.admin.alterBrokerConfigs(undefined, { set }), 'INVALID_CONFIG', /needs feature level 17/);
-});
-
 describe('a schedule', () => {
   it('keeps one backup of each period across restarts, deletes none in an outage, and frees their objects in the end', async () => {
     await using world = await start(3);

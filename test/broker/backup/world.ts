@@ -8,7 +8,7 @@ import { listBackups, listClusters, openBackup, type StoredBackup } from '../../
 import { verifyBackup } from '../../../src/broker/remote/backup/verify.ts';
 import { Buckets } from '../../../src/broker/remote/bucket.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
-import { nativeCrc32c } from '../../../src/platform/crc32c.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { batchSize, decodeBatch, isControlBatch } from '../../../src/record/batch.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
 import type { SimObjectStore } from '../../../src/testing/world/object-store.ts';
@@ -70,7 +70,7 @@ export class BackupWorld implements AsyncDisposable {
   }
 
   async problems(backup: StoredBackup, isQuick = false) {
-    return (await this.sim.settle(verifyBackup(backup, { buckets: this.buckets, crc32c: nativeCrc32c, isQuick, signal }))).problems;
+    return (await this.sim.settle(verifyBackup(backup, { buckets: this.buckets, crc32c, isQuick, signal }))).problems;
   }
 
   /** The batches in the local part of a topic's partition 0. */

@@ -70,12 +70,7 @@ describe('changing a setting while brokers run', () => {
     // Some settings are only valid together with another one.
     const companion: Values = row.key === 'broker.session.timeout.ms' ? { 'broker.heartbeat.interval.ms': '50' } : {};
     const after = configsOf({ ...set, ...companion });
-    validateDynamicConfig(
-      file,
-      { ...imageOf(before), featureLevel: FEATURE_LEVEL, formedAtLevel: FEATURE_LEVEL },
-      { ...set, ...companion },
-      after,
-    );
+    validateDynamicConfig(file, { ...imageOf(before), featureLevel: FEATURE_LEVEL }, { ...set, ...companion }, after);
     const { config, ignored } = effectiveConfig(file, after);
     expect(ignored).toEqual([]);
     const { settings: _now, ...now } = config;

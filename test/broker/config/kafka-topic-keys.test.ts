@@ -4,7 +4,6 @@ import { loadConfig } from '../../../src/broker/config/config.ts';
 import { effectiveTopicConfig } from '../../../src/broker/config/dynamic-config.ts';
 import { kafkaRanges } from '../../../src/broker/config/kafka-ranges.ts';
 import { noEffectTopicKeys } from '../../../src/broker/config/no-effect-topic-keys.ts';
-import { checkValuesLevel } from '../../../src/broker/config/parity-values.ts';
 import { plainValue, settingType } from '../../../src/broker/config/setting-type.ts';
 import { readSettings, rowOf } from '../../../src/broker/config/sources.ts';
 import { topicRows, validateTopicConfig, withoutUnknown } from '../../../src/broker/config/topic-config.ts';
@@ -161,15 +160,8 @@ describe('a value that Kafka takes', () => {
     ['retention.bytes', '-2', { retentionBytes: -1 }],
     ['min.insync.replicas', '9', { minInsyncReplicas: 9 }],
     ['cleanup.policy', '', { deletes: false, compacts: false }],
-  ])('%s=%s has Kafka’s meaning, and waits until every broker can read it', (key, value, meaning) => {
+  ])('%s=%s has Kafka’s meaning', (key, value, meaning) => {
     expect(take(key, value)).toMatchObject(meaning);
-    expect(refusalOf(() => checkValuesLevel(8, [[key, value]]))).toMatch(/needs feature level 9/);
-    expect(() => checkValuesLevel(9, [[key, value]])).not.toThrow();
-  });
-
-  it('does not wait if earlier releases took it', () => {
-    const earlier = Object.entries({ 'max.message.bytes': int, 'retention.ms': long, 'of.a.newer.release': '1' });
-    expect(() => checkValuesLevel(8, earlier)).not.toThrow();
   });
 
   it('starts a broker, which says what it uses instead', () => {

@@ -2,12 +2,11 @@ import { describe, expect, it } from 'vitest';
 import type { TopicId } from '../../../src/base/ids.ts';
 import { type BrokerConfig, loadConfig } from '../../../src/broker/config/config.ts';
 import { effectiveConfig, effectiveTopicConfig, topicSettings, validateDynamicConfig } from '../../../src/broker/config/dynamic-config.ts';
-import { checkValuesLevel } from '../../../src/broker/config/parity-values.ts';
 import { protectedTopics, unmetNeeds, withNeededSettings } from '../../../src/broker/config/protected-topics.ts';
 import { readAssignments } from '../../../src/broker/config/sources.ts';
 import { checkTiering } from '../../../src/broker/config/tiering-rules.ts';
 import { emptyImage } from '../../../src/metadata/apply.ts';
-import { JOBS_LEVEL, TIERS_LEVEL } from '../../../src/metadata/feature-levels.ts';
+import { FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
 
 const ON = 'remote.storage.enable=true';
 const STORE = 'flotilla.remote.storage.url=file:///store';
@@ -78,22 +77,17 @@ it.each(protectedTopics)('$name is never tiered', (row) => {
   expect(unmetNeeds(row, settings(ON), withStore.topicDefaults).map(({ key }) => key)).toContain('remote.storage.enable');
 });
 
-it('only what uses the store waits for feature level 15', () => {
-  for (const text of [ON, BY_DEFAULT, BACKUPS]) {
-    expect(() => checkValuesLevel(JOBS_LEVEL, settings(text))).toThrow(/needs feature level 15/);
-    expect(() => checkValuesLevel(TIERS_LEVEL, settings(text))).not.toThrow();
-  }
-  expect(() =>
-    checkValuesLevel(3, settings('remote.storage.enable=false local.retention.ms=5 flotilla.backup.interval.ms=0s')),
-  ).not.toThrow();
-});
-
 describe('the settings of brokers', () => {
   const ofCluster = (text: string) => new Map([[undefined, settings(text)]]);
   const topic = { topicId: '1' as TopicId, name: 'orders', configs: settings(ON), partitions: [] };
 
   function set(config: BrokerConfig, text: string, stored = '') {
-    const image = { ...emptyImage, featureLevel: TIERS_LEVEL, topics: new Map([[topic.topicId, topic]]), brokerConfigs: ofCluster(stored) };
+    const image = {
+      ...emptyImage,
+      featureLevel: FEATURE_LEVEL,
+      topics: new Map([[topic.topicId, topic]]),
+      brokerConfigs: ofCluster(stored),
+    };
     return () => validateDynamicConfig(config, image, Object.fromEntries(settings(text)), ofCluster(`${stored} ${text}`));
   }
 

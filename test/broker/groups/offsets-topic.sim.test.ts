@@ -47,25 +47,6 @@ test('the topic is created for the first group, gains replicas as brokers return
   world.assertAllUp();
 });
 
-test('the topic is not created below the feature level for groups, since older brokers would treat its log as records', async () => {
-  const metadata = new MetadataStore();
-  metadata.publish(applyRecords(metadata.image, 1, [{ type: 'featureLevel', level: 2 }]));
-  const topic = new OffsetsTopic({
-    controller: {} as never,
-    metadata,
-    environment: new ManualEnvironment(),
-    log: silentLogger,
-    voters: [],
-    config: () => ({}) as never,
-    requestTimeoutMs: () => 1,
-    leadsFirstPartition: () => false,
-  });
-  await expect(topic.ready()).rejects.toMatchObject({
-    code: 'UNSUPPORTED_VERSION',
-    message: expect.stringContaining('flotilla feature upgrade'),
-  });
-});
-
 test('if creating the topic fails, all waiting callers get an error and the next caller tries again', async () => {
   const metadata = new MetadataStore();
   const publish = (records: readonly MetadataRecord[]) => {

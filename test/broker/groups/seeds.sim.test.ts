@@ -9,6 +9,7 @@ import { Client } from '../../../src/client/client.ts';
 import type { HandlerContext } from '../../../src/client/processing/options.ts';
 import { json, string } from '../../../src/client/topics/serdes.ts';
 import { defineTopic } from '../../../src/client/topics/topic.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { seeds } from '../../seeds.ts';
 import { further } from '../../variants.ts';
@@ -48,7 +49,7 @@ class Scenario {
   async add(): Promise<void> {
     const name = `worker-${++this.#names}`;
     const { environment, connect } = this.world.cluster.client(name);
-    const client = await this.world.settle(Client.open({ environment, connect }, { bootstrap: this.world.cluster.bootstrap }));
+    const client = await this.world.settle(Client.open({ crc32c, environment, connect }, { bootstrap: this.world.cluster.bootstrap }));
     const subscription = client.subscribe(jobs, { group: 'g', commitIntervalMs: 300, graceMs: 2_000 });
     const sleep = (ms: number) => new Promise<void>((resolve) => void environment.after(ms, resolve));
     const handler = async ({ key, value }: { readonly key: string; readonly value: number }, { signal }: HandlerContext) => {

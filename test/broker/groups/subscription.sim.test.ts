@@ -1,4 +1,5 @@
 /** Tests the SDK's consumer groups against production brokers that fail. */
+
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { Client } from '../../../src/client/client.ts';
 import type { AssignableMember, Assignor, GroupedPartition } from '../../../src/client/group/assignor.ts';
@@ -6,6 +7,7 @@ import type { ReceivedRecord } from '../../../src/client/group/received.ts';
 import type { Subscription } from '../../../src/client/group/subscription.ts';
 import { json, string } from '../../../src/client/topics/serdes.ts';
 import { defineTopic } from '../../../src/client/topics/topic.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { SimWorld } from '../sim-world.ts';
 
 const group = 'billing';
@@ -40,7 +42,7 @@ class Worker {
 
   async start(): Promise<this> {
     const { environment, connect } = world.cluster.client(this.name);
-    this.client = await world.settle(Client.open({ environment, connect }, { bootstrap: world.cluster.bootstrap }));
+    this.client = await world.settle(Client.open({ crc32c, environment, connect }, { bootstrap: world.cluster.bootstrap }));
     this.subscription = this.client.subscribe(orders, { group, commitIntervalMs: 200 });
     const handler = async ({ key, value }: Order) => {
       await new Promise<void>((resolve) => void environment.after(1 + (environment.uint32() % 20), resolve));

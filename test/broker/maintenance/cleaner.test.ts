@@ -6,11 +6,11 @@ import { type CleanedLog, Cleaner, type CompactionBounds, findDirtyRange, RETRY_
 import { DEFAULT_MAX_LAG_MS } from '../../../src/broker/maintenance/compaction-lag.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { CLOCK_PAUSE_MS, TrustedClock } from '../../../src/broker/time/trusted-clock.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { decodeBatch, splitBatches, stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { inlineCompute } from '../../../src/record/cleaning.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { mapBytesFor } from '../../../src/record/offset-map.ts';
 import type { BatchRun, CleanableSegment } from '../../../src/storage/types.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';

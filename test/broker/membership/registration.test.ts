@@ -295,21 +295,3 @@ it('sends heartbeats at its interval, applies a new interval at once, and backs 
   await registration.stop();
   expect([environment.timers, await beats(10_000)]).toEqual([0, 0]);
 });
-
-it('with broker.machine set, does not register below feature level 8, and logs the reason once', async () => {
-  const { registration, environment, metadata, errors } = broker(0, 'big-1');
-  const reach = (level: number) => metadata.publish(applyRecords(metadata.image, level, [{ type: 'featureLevel', level }]));
-  reach(7);
-  registration.start();
-  for (let seconds = 0; seconds < 10; seconds++) {
-    environment.advance(1_000);
-    await settled();
-  }
-  expect([registration.registered, errors]).toEqual([false, ['broker.machine-too-early']]);
-  reach(8);
-  await settled();
-  environment.advance(1_000);
-  await settled();
-  expect(registration.registered).toBe(true);
-  await registration.stop();
-});

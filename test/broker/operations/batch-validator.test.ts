@@ -11,9 +11,9 @@ import {
   INLINE_RECORDS,
 } from '../../../src/broker/operations/produce/batch-validator.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { decodeBatch } from '../../../src/record/batch.ts';
 import { inlineCompute } from '../../../src/record/cleaning.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { buildBatch, compression, text } from '../../record/fixtures.ts';
 import { oddBatches, VALUES } from '../../record/odd-batches.ts';
 import { batch, defaults, openPartition, outcome } from '../batches.ts';

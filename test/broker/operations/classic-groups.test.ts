@@ -1,6 +1,5 @@
 /** Tests classic groups as the Kafka protocol layer calls them, with a coordinator whose log the test controls. */
 import { beforeEach, describe, expect, it, test } from 'vitest';
-import type { LogFields } from '../../../src/base/environment.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { GroupCoordinators } from '../../../src/broker/coordinators/groups/coordinators.ts';
 import type { OffsetsTopic } from '../../../src/broker/coordinators/groups/offsets-topic.ts';
@@ -172,22 +171,6 @@ describe('input from members', () => {
     const sync = { groupId: 'g', memberId: 'm', instanceId: '', generation: 1, protocolType: undefined, protocol: undefined, assignments };
     await expect(classic.syncGroup(sync, call)).rejects.toThrow('The assignment of member m has 4194305 bytes, but the limit is 4194304.');
   });
-});
-
-test('below feature level 4, members get a retriable error, and the log says once how to raise the level', async () => {
-  here = new LocalCoordinator();
-  const warned: LogFields[] = [];
-  const log = { ...here.context.log, warn: (_event: string, fields: LogFields = {}) => void warned.push(fields) };
-  const metadata = { ...here.context.metadata, image: { ...here.context.metadata.image, featureLevel: 3 } };
-  classic = new ClassicGroupOperations({
-    context: { ...here.context, log, metadata } as typeof here.context,
-    coordinators: here.coordinators,
-    topic: {} as OffsetsTopic,
-  });
-  await here.lead();
-  for (let round = 0; round < 3; round++)
-    await expect(classic.joinGroup(first, call)).rejects.toMatchObject({ code: 'COORDINATOR_NOT_AVAILABLE', retriable: true });
-  expect(warned).toEqual([{ why: expect.stringContaining('raise it with flotilla feature upgrade') }]);
 });
 
 test('a loading coordinator accepts heartbeats and answers SyncGroup with REBALANCE_IN_PROGRESS, which clients understand', async () => {

@@ -2,10 +2,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Partition, ProduceOptions } from '../../../src/broker/partition/partition.ts';
 import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { BatchField, decodeBatch, stampLogAppendTime, stampMaxTimestamp, validateBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { buildBatch, forged } from '../../record/fixtures.ts';
 import { batch, openPartition, outcome } from '../batches.ts';
 import { FakeReplica } from '../fake-replica.ts';

@@ -13,18 +13,18 @@ import {
   SAMPLED_BYTES_PER_SECOND,
 } from '../../../src/broker/partition/hot-keys.ts';
 import { keyText } from '../../../src/client/health/partition-load.ts';
+import { allCompressions } from '../../../src/platform/compression/all.ts';
 import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
-import { nativeCompressions } from '../../../src/platform/compression/native.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import type { CompressionName } from '../../../src/record/types.ts';
 import { topicId } from '../fake-replica.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 const text = (key: Uint8Array) => new TextDecoder().decode(key);
-const compression = new CompressionTable([...nodeCompressions, ...nativeCompressions]);
+const compression = new CompressionTable(allCompressions);
 
 function batchOf(keys: readonly (string | null)[], codec: CompressionName = 'none', value = bytes('v')): Uint8Array {
   const builder = new BatchBuilder({ crc32c, compression: codec === 'none' ? undefined : compression.get(codec) });

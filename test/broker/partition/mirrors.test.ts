@@ -6,8 +6,8 @@ import { checkOwnsQueues, checkWritable, takesMarker } from '../../../src/broker
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { DELETED_MARKERS_PRODUCER_ID } from '../../../src/broker/partition/producer-state.ts';
 import type { MirrorImage, Promotion } from '../../../src/metadata/links.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { emptyBatch, stampProducer } from '../../../src/record/batch.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { batch, openPartition, outcome } from '../batches.ts';
 import { FakeReplica } from '../fake-replica.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';

@@ -1,11 +1,10 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
-import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
-import { nativeCompressions } from '../../../src/platform/compression/native.ts';
+import { allCompressions } from '../../../src/platform/compression/all.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { EntryKind } from '../../../src/raft/core/entry.ts';
 import { stampBatch, storedCrc } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { batch, openPartition, outcome } from '../batches.ts';
 import { FakeReplica } from '../fake-replica.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
@@ -101,7 +100,7 @@ describe('read and listOffsets', () => {
   it.each(['none', 'gzip', 'lz4'] as const)(
     'finds the exact record in a batch by timestamp, if it has the codec: %s',
     async (compression) => {
-      const codec = [...nodeCompressions, ...nativeCompressions].find(({ name }) => name === compression);
+      const codec = allCompressions.find(({ name }) => name === compression);
       const builder = (...times: readonly number[]) => {
         const built = new BatchBuilder({ crc32c, compression: codec });
         for (const time of times) built.append(null, new TextEncoder().encode('v'.repeat(100)), [], time);

@@ -5,13 +5,13 @@ import type { NotLeaderError } from '../../../src/broker/partition/not-leader.ts
 import type { Acks, Partition, ProduceOptions } from '../../../src/broker/partition/partition.ts';
 import { MAX_SUBSCRIBERS } from '../../../src/broker/partition/partition-state.ts';
 import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
-import { nativeCompressions } from '../../../src/platform/compression/native.ts';
+import { lz4Compression } from '../../../src/platform/compression/lz4.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { EntryKind } from '../../../src/raft/core/entry.ts';
 import { readBatchHeader } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { cleanBatch } from '../../../src/record/clean.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { decodeTombstoneFloor } from '../../../src/storage/log/tombstone-floor.ts';
 import { batch, defaults, openPartition, outcome } from '../batches.ts';
 import { FakeLog, FakeReplica } from '../fake-replica.ts';
@@ -503,7 +503,7 @@ describe('a compacted topic', () => {
   });
 
   it('refuses a batch that it cannot decompress', async () => {
-    const [codec] = nativeCompressions;
+    const codec = lz4Compression;
     const builder = new BatchBuilder({ crc32c, compression: codec });
     builder.append(Uint8Array.of(1), Uint8Array.of(2), [], 1_000_000);
     await expect(send(builder.build(), options())).rejects.toMatchObject({ code: 'UNSUPPORTED_COMPRESSION_TYPE' });

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { ProducerState } from '../../../src/broker/partition/producer-state.ts';
 import { abortedInBoth, withAborted } from '../../../src/broker/partition/transactional-run.ts';
 import { AbortedFilter } from '../../../src/client/consumer/aborted-filter.ts';
-import { nativeCrc32c as crc32c } from '../../../src/platform/crc32c.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { AbortedRanges, packAborted } from '../../../src/record/aborted-ranges.ts';
 import { checkCrc, readBatchHeader, splitBatches, stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';

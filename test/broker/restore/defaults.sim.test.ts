@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { BALANCER_LEVEL } from '../../../src/metadata/feature-levels.ts';
+import { decodeRoot, encodeRoot } from '../../../src/broker/remote/backup/format.ts';
+import { backupKey } from '../../../src/broker/remote/keys.ts';
 import { FROM, RestoreWorld, values } from './world.ts';
 
 const COMPACTING = { 'log.cleanup.policy': 'compact', 'log.retention.hours': -1 };
@@ -7,6 +8,22 @@ const COMPACTING = { 'log.cleanup.policy': 'compact', 'log.retention.hours': -1 
 async function ownSettings(world: RestoreWorld, name: string) {
   const { topics, topicIds } = (await world.broker()).metadata.image;
   return Object.fromEntries(topics.get(topicIds.get(name)!)!.configs);
+}
+
+/** Makes a backup, and rewrites its root in version 1. That is version 2 without the last two lists. */
+async function backUpWithoutDefaults(world: RestoreWorld): Promise<void> {
+  const { id } = await world.backUp();
+  const { clusterId, buckets } = (await world.broker()).remote!;
+  const key = backupKey(clusterId, id);
+  const { signal } = new AbortController();
+  const [body] = await world.settle(buckets.own.readAll(key, signal));
+  const root = buckets.own.writer(key);
+  root.add(
+    encodeRoot({ ...decodeRoot(body!, key), defaults: [], excluded: [] })
+      .slice(0, -2)
+      .with(0, 1),
+  );
+  await world.settle(buckets.own.put(root, signal));
 }
 
 function addedSettings({ topics }: { topics: readonly { name: string; addedSettings: object }[] }) {
@@ -134,10 +151,7 @@ it('infers the policy from a backup that has no defaults, and says what now come
   await compacting.create('young');
   await compacting.send('table', values(0, 40, 2));
   await compacting.run(10_000);
-  for (const each of [old, compacting]) {
-    Object.assign((await each.broker()).metadata.image, { featureLevel: BALANCER_LEVEL - 1 });
-    await each.backUp();
-  }
+  for (const each of [old, compacting]) await backUpWithoutDefaults(each);
 
   await using first = await compacting.another();
   const report = await first.restore(compacting);

@@ -1,5 +1,4 @@
 import { expect, it } from 'vitest';
-import { BALANCER_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { BackupWorld } from '../backup/world.ts';
 import { textOf } from '../sim-world.ts';
 import { RestoreWorld, values } from './world.ts';
@@ -163,14 +162,4 @@ it('drops the entries of an excluded topic from a table that backups share', asy
   const after = await world.create();
   expect([after.entries.size, after.root.topics]).toEqual([before.entries.size - 1, 1]);
   expect((await world.create()).root.table).toEqual(after.root.table);
-});
-
-it('backs everything up below feature level 17, in the format of that level', async () => {
-  await using world = await BackupWorld.start({ 'flotilla.log.backup.enable': 'false' });
-  await world.sim.send(await world.sim.createTopic('raw'), 'x');
-  await world.run(3_000);
-  for (const { id } of world.sim.cluster.machines)
-    Object.assign((await world.broker(id)).metadata.image, { featureLevel: BALANCER_LEVEL - 1 });
-  const backup = await world.create();
-  expect([backup.root.defaults, await world.values(backup, 'raw')]).toEqual([undefined, ['x']]);
 });

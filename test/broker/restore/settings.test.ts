@@ -11,8 +11,8 @@ const imageAt = (level: number, ...records: MetadataRecord[]) =>
 
 it("a cluster below the backup's feature level refuses it, because its brokers may not read the records", () => {
   const subscription = { type: 'metricsSubscription', name: 'all', configs: new Map([['metrics', '*']]) } as const;
-  const stored = imageAt(16, subscription);
-  expect(() => planSettings(config, imageAt(15), stored, '', operator)).toThrow(/needs feature level 16.*flotilla feature upgrade/);
-  expect(planSettings(config, imageAt(16), stored, '', operator).records).toEqual([subscription]);
-  expect(planSettings(config, imageAt(16), imageAt(15), '', operator).records).toEqual([]);
+  const stored = imageAt(18, subscription);
+  expect(() => planSettings(config, imageAt(17), stored, '', operator)).toThrow(/needs feature level 18.*flotilla feature upgrade/);
+  expect(planSettings(config, imageAt(18), stored, '', operator).records).toEqual([subscription]);
+  expect(planSettings(config, imageAt(18), imageAt(15), '', operator).records).toEqual([]);
 });

@@ -1,40 +1,23 @@
 /** The health of a cluster through the SDK, against three production brokers in simulation. */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { FlotillaError } from '../../../src/base/errors.ts';
 import { RELEASE } from '../../../src/base/release.ts';
-import { Client } from '../../../src/client/client.ts';
 import type { ClusterHealth } from '../../../src/client/index.ts';
 import { FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
-import type { Connect } from '../../../src/rpc/types.ts';
 import { SimWorld } from '../sim-world.ts';
 
 let world: SimWorld;
 /** This client talks to brokers that do not implement the call. */
-let older: Client;
 beforeAll(async () => {
   world = await SimWorld.start();
   await world.settle(world.client.admin.createTopic({ name: 'orders', partitions: 12, replicas: 3 }));
   await world.settle(world.client.admin.createTopic({ name: 'audit', partitions: 2, replicas: 1 }));
-  const { environment, connect } = world.cluster.client('older');
-  older = await world.settle(Client.open({ environment, connect: withoutHealth(connect) }, { bootstrap: world.cluster.bootstrap }));
 });
 afterAll(async () => {
-  await world.settle(older.close());
   await world[Symbol.asyncDispose]();
 });
 
-function withoutHealth(connect: Connect): Connect {
-  return (address) => {
-    const channel = connect(address);
-    const unary: typeof channel.unary = (method, request, options) => {
-      if (method.name !== 'Health') return channel.unary(method, request, options);
-      return Promise.reject(new FlotillaError('UNSUPPORTED_VERSION', `${address} does not serve this call`));
-    };
-    return { address, unary, stream: (...args) => channel.stream(...args), close: () => channel.close() };
-  };
-}
-
-const look = (client = world.client) => world.settle(client.admin.clusterHealth());
+const look = () => world.settle(world.client.admin.clusterHealth());
 const kindsOf = ({ findings }: ClusterHealth) => findings.map(({ kind }) => kind);
 const pass = (ms: number) => world.settle(new Promise<void>((resolve) => world.cluster.client('clock').environment.after(ms, resolve)));
 
@@ -51,7 +34,7 @@ async function untilStatus(status: ClusterHealth['status'], withinMs = 20_000): 
 describe('with all brokers up', () => {
   it('the cluster is healthy, and each broker reports its own state', async () => {
     const health = await untilStatus('healthy');
-    expect(health).toMatchObject({ featureLevel: FEATURE_LEVEL, topics: 2, partitions: { total: 14, whole: 14 } });
+    expect(health).toMatchObject({ featureLevel: FEATURE_LEVEL, topics: 2, partitions: { total: 14, healthy: 14 } });
     expect(health.brokers.map(({ brokerId, state, release, features }) => ({ brokerId, state, release, features }))).toEqual(
       [1, 2, 3].map((brokerId) => ({ brokerId, state: 'ready', release: RELEASE, features: { min: 1, max: FEATURE_LEVEL } })),
     );
@@ -79,13 +62,7 @@ describe('with all brokers up', () => {
 
   it('the brokers’ own reports can be fetched separately', async () => {
     const answers = await world.settle(world.client.admin.brokerReports());
-    for (const { told } of answers) expect(told).toMatchObject({ release: RELEASE, notReady: [], incarnation: expect.any(Number) });
-  });
-
-  it('brokers of an older release are judged by their replicas', async () => {
-    const health = await look(older);
-    expect(health).toMatchObject({ status: 'healthy', featureLevel: undefined, partitions: { total: 14, whole: 14 } });
-    for (const { state, release } of health.brokers) expect({ state, release }).toEqual({ state: 'ready', release: undefined });
+    for (const { report } of answers) expect(report).toMatchObject({ release: RELEASE, notReady: [], incarnation: expect.any(Number) });
   });
 });
 
@@ -99,11 +76,8 @@ describe('with a broker down', () => {
     expect(health.status).toBe('degraded');
     expect(kindsOf(health)).toEqual(expect.arrayContaining(['under-replicated', 'broker-down']));
     const down = health.findings.find(({ kind }) => kind === 'broker-down');
-    expect(down).toMatchObject({ message: 'Broker 3 is down.', mend: expect.stringContaining('The cluster needs another broker') });
+    expect(down).toMatchObject({ message: 'Broker 3 is down.', remedy: expect.stringContaining('The cluster needs another broker') });
     expect(health.brokers[2]).toMatchObject({ state: 'down', leaders: 0 });
-    const byOlder = await look(older);
-    expect(byOlder.status).toBe(health.status);
-    expect(byOlder.partitions).toEqual(health.partitions);
     await world.settle(world.cluster.start(3));
     await untilStatus('healthy', 60_000);
   });
@@ -120,6 +94,5 @@ describe('with a broker down', () => {
     expect(health.findings[0]?.named[0]).toMatch(/^metadata \(without/);
     expect(health.partitions.offline).toBeGreaterThanOrEqual(12);
     expect(health.brokers.find(({ brokerId }) => brokerId === left)?.state).not.toBe('down');
-    expect((await look(older)).partitions).toEqual(health.partitions);
   });
 });

@@ -4,9 +4,9 @@ import { RecordChecks } from '../../../src/broker/coordinators/schemas/record-ch
 import { TopicSubjects } from '../../../src/broker/coordinators/schemas/topic-subjects.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import type { RefusedRecordsError } from '../../../src/broker/partition/refused-records.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { frame } from '../../../src/schema/framing.ts';
 import { Caller, order } from '../../registry/caller.ts';
 import { ManualEnvironment } from '../manual-environment.ts';

@@ -7,7 +7,6 @@ import { SCHEMAS_TOPIC } from '../../../src/base/internal-topics.ts';
 import { SchemaIds } from '../../../src/broker/coordinators/schemas/ids.ts';
 import type { Controller } from '../../../src/controller/types.ts';
 import { emptyImage } from '../../../src/metadata/apply.ts';
-import { KAFKA_PARITY_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../src/metadata/image.ts';
 import type { SchemaRegistry } from '../../../src/registry/types.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
@@ -20,7 +19,7 @@ const never = () => new Promise<never>(() => {});
 const savedFor = (topicId: string) => ({ schemaIds: { registryTopicId: topicId as TopicId, lastIds: new Map([[ID.context, ID.id]]) } });
 
 function setUp(changes: Partial<MetadataImage> = {}) {
-  const image = { ...emptyImage, featureLevel: KAFKA_PARITY_LEVEL, topicIds: new Map([[SCHEMAS_TOPIC, TOPIC_ID]]), ...changes };
+  const image = { ...emptyImage, topicIds: new Map([[SCHEMAS_TOPIC, TOPIC_ID]]), ...changes };
   const environment = new ManualEnvironment();
   const operate = vi.fn<Controller['operate']>(async () => ({ index: 1 }));
   const lastIds = vi.fn<SchemaRegistry['lastIds']>(async () => ({ topicId: TOPIC_ID, ids: [ID, { context: '.eu', id: 2 }] }));
@@ -78,11 +77,4 @@ test.each([
   const { ids, lastIds } = setUp(changes);
   lastIds.mockRejectedValue(new FlotillaError('LEADER_NOT_AVAILABLE', 'no leader'));
   await expect(ids.keepAll(signal)).rejects.toMatchObject({ code: 'LEADER_NOT_AVAILABLE' });
-});
-
-test('at an older feature level, a registration saves nothing and a deletion is refused', async () => {
-  const { ids, operate } = setUp({ featureLevel: KAFKA_PARITY_LEVEL - 1 });
-  await ids.keep(TOPIC_ID, ID, signal);
-  await expect(ids.keepAll(signal)).rejects.toMatchObject({ code: 'UNSUPPORTED_VERSION' });
-  expect(operate).not.toHaveBeenCalled();
 });

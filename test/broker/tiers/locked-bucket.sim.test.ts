@@ -60,7 +60,7 @@ describe('probes', () => {
     expect(await tiers.findings()).toEqual([]);
   });
 
-  it('replace the probe that older releases read as soon as the policy allows it, and are deleted when outdated', async () => {
+  it('replace the probe with the fixed key as soon as the policy allows it, and are deleted when outdated', async () => {
     await using tiers = await lockedWorld(30_000, { brokers: 1 });
     const { store, world } = tiers;
     const [fixedKey = ''] = store.keys(/\/1\.probe$/);

@@ -8,7 +8,6 @@ import type { TransactionPeer } from '../../../src/broker/coordinators/transacti
 import { TransactionRouter } from '../../../src/broker/coordinators/transactions/router.ts';
 import type { Partitions } from '../../../src/broker/partition/partitions.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
-import { TRANSACTIONS_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import type { MetadataView } from '../../../src/metadata/image.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
 
@@ -26,14 +25,14 @@ const ledBy = (topicId: TopicId, ...leaders: number[]) => ({
 });
 
 let environment: ManualEnvironment;
-let image: { index: number; featureLevel: number; topics: Map<TopicId, object>; topicIds: Map<string, TopicId> };
+let image: { index: number; topics: Map<TopicId, object>; topicIds: Map<string, TopicId> };
 let peers: Record<number, Partial<TransactionPeer>>;
 let router: TransactionRouter;
 
 beforeEach(() => {
   environment = new ManualEnvironment();
   const topics = new Map([[states, ledBy(states, 1, 2)]]);
-  image = { index: 10, featureLevel: TRANSACTIONS_LEVEL, topics, topicIds: new Map([[TRANSACTIONS_TOPIC, states]]) };
+  image = { index: 10, topics, topicIds: new Map([[TRANSACTIONS_TOPIC, states]]) };
   peers = {};
   router = new TransactionRouter({
     environment,

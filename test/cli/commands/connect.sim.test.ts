@@ -1,13 +1,6 @@
 /** The `connect` commands and `cluster health` against the real REST function and a simulated worker, behind a mock of the port. */
 import { PassThrough } from 'node:stream';
-import { TestCluster } from 'flotilla/testing';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { FlotillaError } from '../../../src/base/errors.ts';
-import { FlowOperations } from '../../../src/broker/operations/flows/flows.ts';
-import { aclsOf } from '../../../src/cli/access/acl-words.ts';
-import { PASSIVE_HEADER } from '../../../src/contracts/connect-http.ts';
-import { flotilla } from '../command-line.ts';
-import { mockWorker } from '../mock-worker.ts';
+import { describe, expect, it } from 'vitest';
 import { start } from './connect-scene.ts';
 
 const SOURCE = 'name=in\nconnector.class=mock-source\ntopic=rows';
@@ -62,16 +55,8 @@ it("sets and resets offsets, and keeps a number's digits", async () => {
   for (const usage of ['rows=0', 'rows/0=0 --reset']) expect((await run(`offsets out ${usage}`)).code).toBe(2);
 });
 
-function mockOlderBroker(): void {
-  const mock = vi
-    .spyOn(FlowOperations.prototype, 'describe')
-    .mockRejectedValue(new FlotillaError('UNSUPPORTED_VERSION', 'No such method.'));
-  onTestFinished(() => mock.mockRestore());
-}
-
 describe('cluster health', () => {
-  it.each(['current', 'older'])('reports a failure, an outage and no worker, and `--wait` ignores them (%s broker)', async (release) => {
-    if (release === 'older') mockOlderBroker();
+  it('reports a failure, an outage and no worker, and `--wait` ignores them', async () => {
     const { system, cluster, connect, run, health, received } = await start();
     expect(await health()).toMatchObject({ code: 0, out: expect.not.stringMatching(/connector|worker/) });
     system.insert('a', 'poison');
@@ -102,39 +87,5 @@ describe('cluster health', () => {
     await cluster.clock.advance(10_000);
     const lack = expect.objectContaining({ kind: 'no-worker', named: ['out'] });
     expect((await health('--json')).json).toMatchObject({ status: 'degraded', findings: expect.arrayContaining([lack]) });
-  });
-
-  it('with an older broker, asks a worker for a user who may describe connectors, and nobody for one who may not', async () => {
-    mockOlderBroker();
-    const settings = {
-      'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',
-      'sasl.enabled.mechanisms': 'PLAIN',
-      'sasl.jaas.config': 'PlainLoginModule required user_admin="secret" user_monitor="secret" user_eve="secret";',
-      'flotilla.cluster.secret': 'the secret of the cluster',
-      'authorizer.class.name': 'StandardAuthorizer',
-      'super.users': 'User:admin',
-    };
-    await using cluster = await TestCluster.start({ time: 'virtual', settings });
-    const clientOf = (username: string) => cluster.client({ sasl: { username, password: 'secret', allowPlaintext: true } });
-    await (await clientOf('admin')).admin.acls.create([
-      ...aclsOf({ user: 'monitor', operations: 'describe', resources: ['cluster', 'connector:*'] }),
-      ...aclsOf({ user: 'eve', operations: 'describe', resources: ['cluster'] }),
-    ]);
-    const status = { name: 'out', connector: { state: 'FAILED', trace: 'First line\nSecond line' }, tasks: [] };
-    let reply = { status: 200, body: JSON.stringify({ out: { status } }) };
-    const { address, received } = await mockWorker(() => reply);
-    const health = (user: string) => {
-      const env = { FLOTILLA_BOOTSTRAP: address, FLOTILLA_USER: user, FLOTILLA_PASSWORD: 'secret' };
-      return flotilla(['cluster', 'health'], { env, connect: () => clientOf(user) });
-    };
-    for (const user of ['admin', 'eve']) expect(await health(user)).toMatchObject({ code: 0, err: '' });
-    expect(received).toEqual([]);
-    expect(await health('monitor')).toMatchObject({
-      code: 1,
-      out: expect.stringMatching(/out has failed \(the connector\).*First line\n/s),
-    });
-    expect(received).toMatchObject([{ headers: { [PASSIVE_HEADER]: '1' } }]);
-    reply = { status: 503, body: '{"message": "No worker is running."}' };
-    expect(await health('monitor')).toMatchObject({ code: 0, err: '' });
   });
 });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import { UnreachableBrokerError } from '../../../src/client/cluster/reachability.ts';
-import type { BrokerAnswer, BrokerReport, ClusterHealth, HealthFinding } from '../../../src/client/index.ts';
+import type { BrokerReport, BrokerReportResult, ClusterHealth, HealthFinding } from '../../../src/client/index.ts';
 import { flotilla } from '../command-line.ts';
 import { FakeCluster } from '../fake.ts';
 import { useVirtualClock } from '../virtual-clock.ts';
@@ -15,7 +15,6 @@ const down: HealthFinding = {
   severity: 'degraded',
   message: 'Broker 2 is down.',
   remedy: 'start broker 2',
-  mend: 'start broker 2',
   count: 1,
   named: ['2'],
 };
@@ -24,7 +23,6 @@ const lagging: HealthFinding = {
   severity: 'degraded',
   message: '12 partitions are under-replicated',
   remedy: 'start the brokers that are down',
-  mend: 'start the brokers that are down',
   count: 12,
   named: Array.from({ length: 10 }, (_, at) => `orders/${at} (without 2)`),
 };
@@ -92,7 +90,7 @@ describe('cluster health', () => {
     const error = new UnreachableBrokerError('broker 1 is elsewhere');
     cluster.health = [error, error, cluster.whole];
     const { code, out } = await flotilla(['cluster', 'health'], { cluster });
-    expect({ code, out }).toEqual({ code: 2, out: `unavailable: broker 1 is elsewhere\n  -> ${error.mend}\n` });
+    expect({ code, out }).toEqual({ code: 2, out: `unavailable: broker 1 is elsewhere\n  -> ${error.remedy}\n` });
     const waited = await flotilla(['cluster', 'health', '--wait'], { cluster });
     expect([waited.code, waited.err]).toEqual([0, 'waiting: unavailable: broker 1 is elsewhere\n']);
   });
@@ -101,7 +99,7 @@ describe('cluster health', () => {
     cluster.health = [degraded(cluster.whole)];
     const { code, json } = await flotilla(['cluster', 'health', '--json'], { cluster });
     expect(code).toBe(1);
-    expect(json).toMatchObject({ status: 'degraded', findings: [{ kind: 'under-replicated', count: 12 }, { mend: 'start broker 2' }] });
+    expect(json).toMatchObject({ status: 'degraded', findings: [{ kind: 'under-replicated', count: 12 }, { remedy: 'start broker 2' }] });
   });
 
   it('--wait prints what it is waiting for once, then the final state', async () => {
@@ -134,9 +132,9 @@ describe('cluster health', () => {
   });
 });
 
-const tells = (report: Partial<BrokerReport>) => (answer: BrokerAnswer) => ({
+const tells = (report: Partial<BrokerReport>) => (answer: BrokerReportResult) => ({
   ...answer,
-  told: { ...(answer.told as BrokerReport), ...report },
+  report: { ...(answer.report as BrokerReport), ...report },
 });
 
 describe('feature', () => {
@@ -149,24 +147,24 @@ describe('feature', () => {
     expect((await flotilla(['feature', 'list', '--json'], { cluster })).json).toMatchObject({ finalized: 2, available: 3 });
   });
 
-  it('shows levels as unknown and refuses to upgrade if a broker does not answer or report them', async () => {
-    const [one, two, three] = cluster.reports.map(tells({ featureLevel: 2 })) as [BrokerAnswer, BrokerAnswer, BrokerAnswer];
-    cluster.reports = [
-      one,
-      tells({ release: undefined, features: undefined })(two),
-      { ...three, told: new FlotillaError('NETWORK_EXCEPTION', 'gone') },
+  it('shows levels as unknown and refuses to upgrade if a broker does not answer', async () => {
+    const [one, two, three] = cluster.reports.map(tells({ featureLevel: 2 })) as [
+      BrokerReportResult,
+      BrokerReportResult,
+      BrokerReportResult,
     ];
+    cluster.reports = [one, two, { ...three, report: new FlotillaError('NETWORK_EXCEPTION', 'gone') }];
     const { out, err } = await flotilla(['feature', 'list'], { cluster });
-    expect(out).toMatch(/\n2\s+an older one\s+not known\n3\s+-\s+not known: gone\n/);
+    expect(out).toMatch(/\n3\s+-\s+not known: gone\n/);
     expect(err).toContain('unknown until every broker answers');
     expect(await flotilla(['feature', 'upgrade'], { cluster })).toMatchObject({
       code: 1,
-      err: expect.stringContaining('broker 2, broker 3'),
+      err: expect.stringContaining('levels of broker 3 are unknown'),
     });
   });
 
   it.each([1, 2])('fails at level %i, and names the broker whose older release holds the upgrade back', async (featureLevel) => {
-    const [one, two, three] = cluster.reports.map(tells({ featureLevel })) as [BrokerAnswer, BrokerAnswer, BrokerAnswer];
+    const [one, two, three] = cluster.reports.map(tells({ featureLevel })) as [BrokerReportResult, BrokerReportResult, BrokerReportResult];
     cluster.reports = [one, tells({ features: { min: 1, max: 2 } })(two), three];
     expect((await flotilla(['feature', 'list'], { cluster })).err).toContain('Upgrade broker 2 before');
     for (const flags of [[], ['--dry-run'], ['--json']]) {

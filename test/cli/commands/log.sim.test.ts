@@ -95,7 +95,7 @@ describe('log describe', () => {
     const { json, code } = await flotilla(['log', 'describe', directory, '--json']);
     expect(code).toBe(0);
     expect(json).toMatchObject({ identity: { brokerId: 4 }, replicas: [{ name: `${topicId}-0`, lastIndex: 30 }, { entriesInWal: 2 }] });
-    expect(json).toMatchObject({ replicas: [{ intact: true, whole: true }, {}] });
+    expect(json).toMatchObject({ replicas: [{ intact: true }, {}] });
     expect(files()).toEqual(before);
   });
 

@@ -88,6 +88,24 @@ describe('produce', () => {
     );
   });
 
+  it('reads lines that end with a carriage return', async () => {
+    const cluster = ordersWith();
+    await flotilla(['produce', 'orders', '--key-separator', ':'], { cluster, stdin: 'k1:a\rk1:b\r' });
+    expect(cluster.topic('orders').logs[0]!.map(({ value }) => String(value))).toEqual(['a', 'b']);
+  });
+
+  it.each([
+    ['is not UTF-8 text. Save the file as UTF-8.', [], Buffer.from('Grüße\n', 'latin1')],
+    ['UTF-16 without a byte order mark', [], Buffer.from('a\nb\n', 'utf16le')],
+    ["The input is a JSON array. Write one record per line, as `jq -c '.[]'` does.", ['--format=json'], '[\n  { "value": 1 }\n]\n'],
+  ])('refuses a file, and says: %s', async (message, options, stdin) => {
+    const cluster = ordersWith();
+    const { code, err } = await flotilla(['produce', 'orders', ...options], { cluster, stdin });
+    expect(err).toContain(message);
+    expect(code).toBe(1);
+    expect(cluster.topic('orders').logs.flat()).toEqual([]);
+  });
+
   it('reads Windows text files', async () => {
     const cluster = ordersWith();
     const lines = '\ufeffk1:first\r\nk1:\r\n';
@@ -131,8 +149,6 @@ describe('produce', () => {
       '{"topic":"a","partition":0,"offset":0,"timestamp":1,"key":null,"value":"v","headers":{}}\n',
       'Use `produce --format json` to send the record',
     ],
-    [Buffer.from('a\nGr\u00fc\u00dfe\n', 'latin1'), 'Line 2 is not UTF-8 text. It is sent byte for byte'],
-    ['a\rb\rc\r', 'Line 1 contains carriage returns'],
     [
       'a\n\ufeffb\n\ufeffc\n',
       'Line 2 begins with a byte order mark, perhaps because files were concatenated. The mark is sent as part of the record.',

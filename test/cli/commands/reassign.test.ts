@@ -188,7 +188,11 @@ describe('reassign status and cancel', () => {
     expect(out).toMatch(/^orders\/0 +1,2,3 +1,2,4 +10 B +4 +25% +750 +catching-up +was requested$/m);
     expect(out).toMatch(/^orders\/1 +2,3,1 +2,3 +10 B +- +- +- +no-leader +was requested$/m);
     const { json } = await flotilla(['reassign', 'status', '--json'], { cluster: moving() });
-    expect(json).toMatchObject([{ newcomers: [{ brokerId: 4, share: 0.25, behind: 750 }] }, { target: [2, 3], newcomers: [] }, {}]);
+    expect(json).toMatchObject([
+      { addingReplicas: [{ brokerId: 4, share: 0.25, behind: 750 }] },
+      { target: [2, 3], addingReplicas: [] },
+      {},
+    ]);
     expect((await flotilla(['reassign', 'status'], { cluster: cluster() })).err).toBe('No moves are in progress.\n');
   });
 

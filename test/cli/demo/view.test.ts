@@ -1,9 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { type Frame, type Paint, render } from '../../../src/cli/demo/view.ts';
+import { type Frame, render } from '../../../src/cli/demo/view.ts';
+import { coloursOf } from '../../../src/cli/output/colours.ts';
 import { byteSize, count, milliseconds, sparkline } from '../../../src/cli/output/format.ts';
 
-const plain: Paint = { bold: String, dim: String, green: String, yellow: String, red: String, cyan: String };
-const coloured: Paint = { ...plain, bold: (text) => `\u001b[1m${text}\u001b[22m`, green: (text) => `\u001b[32m${text}\u001b[39m` };
+const plain = coloursOf(false);
+const coloured = { ...plain, bold: (text) => `\u001b[1m${text}\u001b[22m`, green: (text) => `\u001b[32m${text}\u001b[39m` };
 
 const frame: Frame = {
   seconds: 12.7,

@@ -82,12 +82,15 @@ describe('properties', () => {
     ['with CR line endings', text.replaceAll('\n', '\r')],
     ['with a byte order mark', `\ufeff${text}`],
     ['in UTF-16', Buffer.from(`\ufeff${text}`, 'utf16le')],
-    ['in Latin-1, as Java reads them', Buffer.from(text, 'latin1')],
     ['with spaces as separators', text.replaceAll(/ ?= ?/g, ' ')],
     ['with colons as separators', text.replaceAll(/ ?= ?/g, ':')],
   ])('are read %s, whatever the file name', async (_what, written) => {
     expect(await read(written)).toEqual(file);
     expect(await read(written, 'server.properties')).toEqual(file);
+  });
+
+  it('are refused in Latin-1', async () => {
+    await expect(read(Buffer.from(text, 'latin1'))).rejects.toThrow(/line \d+, is not UTF-8 text. Save the file as UTF-8/);
   });
 
   it('follow Java’s rules', async () => {

@@ -40,6 +40,7 @@ describe('offsets from a file', () => {
     ['orders,0,\n', "line 1: 'orders,0,' is not TOPIC,PARTITION,OFFSET"],
     ['topic,partition,offset\norders,0,1.2E+10\n', 'line 2'],
     ['orders,0,"1,234"\n', 'line 1'],
+    ['orders;0;4.000\n', "line 1: '4.000' seems to have a thousands separator"],
     ['orders,0,-1\n', 'line 1'],
     ['orders,0,1\n\norders,0,2\n', 'line 3: orders/0 appears twice.'],
     ['"a","orders",0,1\n"b","orders",0,2\n', "offsets.csv has offsets of 'a', 'b', but none of 'billing'."],

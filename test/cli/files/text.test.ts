@@ -10,8 +10,6 @@ describe('decoding a text file', () => {
     ['UTF-8 with a byte order mark', Buffer.concat([Buffer.from([0xef, 0xbb, 0xbf]), Buffer.from(text)])],
     ['UTF-16, little endian', Buffer.concat([Buffer.from([0xff, 0xfe]), utf16])],
     ['UTF-16, big endian', Buffer.concat([Buffer.from([0xfe, 0xff]), Buffer.from(utf16).swap16()])],
-    ['UTF-16 without a byte order mark', utf16],
-    ['UTF-16, big endian, without a byte order mark', Buffer.from(utf16).swap16()],
   ])('%s', (_what, bytes) => expect(decodeText(bytes, 'offsets.csv')).toBe(text));
 
   test('decodes an empty file and a single character', () => {
@@ -21,6 +19,13 @@ describe('decoding a text file', () => {
   test('keeps a second byte order mark as a character', () => {
     expect(decodeText(Buffer.from('\ufeff\ufeffa'), 'a')).toBe('\ufeffa');
   });
+
+  test.each([
+    ['UTF-16 without a byte order mark', Buffer.from('a,1\n', 'utf16le')],
+    ['UTF-32', Buffer.from('fffe000061000000', 'hex')],
+  ])('refuses %s', (_what, bytes) =>
+    expect(() => decodeText(bytes, 'a.csv')).toThrow(/^a.csv has NUL characters, .* Save the file as UTF-8/),
+  );
 
   test('refuses other encodings with the line number', () => {
     expect(() => decodeText(Buffer.from('a\nGr\xfc\xdfe\n', 'latin1'), 'offsets.csv')).toThrow(
@@ -45,13 +50,12 @@ describe('a stream of lines', () => {
     ['UTF-8 with a byte order mark', Buffer.from(`\ufeff${text}`)],
     ['UTF-16, little endian', Buffer.concat([Buffer.from([0xff, 0xfe]), utf16])],
     ['UTF-16, big endian', Buffer.concat([Buffer.from([0xfe, 0xff]), Buffer.from(utf16).swap16()])],
-    ['UTF-16 without a byte order mark', utf16],
   ])('%s becomes UTF-8 without a byte order mark, for any chunk size', async (_what, bytes) => {
     for (const size of [1, 2, 3, 7, 1000]) expect((await passed(bytes, size)).toString()).toBe(text);
   });
 
   test.each([[[]], [[7]], [[0xef]], [[0xef, 0xbb]], [[0xff, 0]], [[0, 255, 0, 10]], [[0x61, 0, 0x62, 10, 0xff, 0xfe, 0]], [[0, 0, 1, 2]]])(
-    'passes binary data through unchanged: %j',
+    'passes other bytes through unchanged: %j',
     async (bytes) => {
       for (const size of [1, 3, 1000]) expect([...(await passed(Uint8Array.from(bytes), size))]).toEqual(bytes);
     },

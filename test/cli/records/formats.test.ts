@@ -126,7 +126,7 @@ describe('hand-written JSON lines', () => {
     ['{"id":1,"total":3}', 'To send whole lines as values, leave out --format json'],
     ['{', 'The line is not JSON: '],
     ['7', 'The line is 7 (a number), but a record must be an object'],
-    ['[{"value":"a"}]', 'The line is an array of 1'],
+    ['[{"value":"a"}]', 'The input is a JSON array'],
     ['{"value":"a","partition":1}', 'Add --keep-partitions'],
     ['{"value":"a","headers":{"n":3}}', "The header 'n' must be a string or null, not 3 (a number)"],
     ['{"value":"a","headers":"n"}', '"headers" must be an object such as {"name":"value"}, not \'n\' (a string)'],

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
+import { shorten, widthOf, wrapText } from '../../../src/cli/output/width.ts';
 import { Grid } from '../../../src/cli/sql/grid.ts';
-import { shorten, widthOf, wrapText } from '../../../src/cli/sql/width.ts';
 
 it.each([
   ['abc', 3],
@@ -20,6 +20,10 @@ it.each([
 it('wraps at spaces, and inside a word that is too long', () => {
   expect([...wrapText('a bc defghij k', 5)]).toEqual(['a bc ', 'defgh', 'ij k']);
   expect([...wrapText('ab cdef', 5)]).toEqual(['ab ', 'cdef']);
+});
+
+it('keeps the parts of one character together', () => {
+  expect([...wrapText('👍🏽🇸🇪e\u0301', 2)]).toEqual(['👍🏽', '🇸🇪', 'e\u0301']);
 });
 
 it('cuts between characters', () => {

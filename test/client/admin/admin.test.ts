@@ -93,7 +93,7 @@ const cases: Readonly<Record<string, Case>> = {
     asks: { alterBrokerConfigs: {}, timeoutMs },
   }),
   'gives a topic more partitions': given({
-    call: (admin) => admin.growTopic('orders', 9, { topicId: ID }),
+    call: (admin) => admin.createPartitions('orders', 9, { topicId: ID }),
     method: method.operate,
     asks: { growTopic: { topic: 'orders', topicId: base64, partitions: 9 }, timeoutMs },
   }),
@@ -329,7 +329,7 @@ describe('topics', () => {
     const endOf = (partition: number) => brokers.settle(admin.listOffsets([{ topic: 'orders', partition, at: 'end' }]));
     expect(await endOf(0)).toEqual([5]);
     expect(await failure(endOf(1))).toMatchObject({ message: "Topic 'orders' has partitions 0 to 0, not 1." });
-    await brokers.settle(admin.growTopic('orders', 2));
+    await brokers.settle(admin.createPartitions('orders', 2));
     expect(await endOf(1)).toEqual([5]);
   });
 });
@@ -495,7 +495,7 @@ describe('argument validation', () => {
     ],
     [
       'an invalid topic id',
-      (admin) => admin.growTopic('t', 2, { topicId: 'orders' }),
+      (admin) => admin.createPartitions('t', 2, { topicId: 'orders' }),
       'INVALID_REQUEST',
       "'orders' is not a topic id. A topic id has 32 hex digits.",
     ],

@@ -59,13 +59,13 @@ it.each<[string, (admin: Loose) => unknown, string]>([
   ],
   [
     'rejects dryRun instead of validateOnly',
-    (admin) => admin.growTopic('t', 9, { dryRun: true }),
-    "growTopic has no option 'dryRun'. Nothing was done.",
+    (admin) => admin.createPartitions('t', 9, { dryRun: true }),
+    "createPartitions has no option 'dryRun'. Nothing was done.",
   ],
   [
     'rejects a misspelt topicId',
-    (admin) => admin.growTopic('t', 9, { topicID: 'x' }),
-    "growTopic has no option 'topicID'. Nothing was done.",
+    (admin) => admin.createPartitions('t', 9, { topicID: 'x' }),
+    "createPartitions has no option 'topicID'. Nothing was done.",
   ],
   [
     'rejects a misspelt topicId in a list item',

@@ -5,17 +5,17 @@ import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { Transactions } from '../../../src/gen/flotilla/v1/transaction_pb.ts';
 import { ScriptedBrokers } from '../scripted-brokers.ts';
 
-function withoutTheCall(): ScriptedBrokers {
+function withFailingCoordinators(): ScriptedBrokers {
   const brokers = new ScriptedBrokers(1);
   brokers.answer(Admin.method.listReassignments, {});
   brokers.answer(Transactions.method.listTransactions, () => {
-    throw new FlotillaError('UNSUPPORTED_VERSION', 'no such method');
+    throw new FlotillaError('NETWORK_EXCEPTION', 'no answer');
   });
   return brokers;
 }
 
 it('clusterHealth and describeTopic do not list transactions if none is open', async () => {
-  const brokers = withoutTheCall();
+  const brokers = withFailingCoordinators();
   brokers.answer(Admin.method.health, { brokerId: 1 });
   brokers.answer(Admin.method.describeTopic, { partitions: [{ highWatermark: 3n }] });
   const { admin } = await brokers.client();
@@ -24,8 +24,12 @@ it('clusterHealth and describeTopic do not list transactions if none is open', a
 });
 
 it('clusterHealth and describeTopic omit transactional ids if the coordinators fail', async () => {
-  const brokers = withoutTheCall();
-  brokers.answer(Admin.method.health, { brokerId: 1, heldPartitions: [{ group: 'orders/0', producerId: 7n, ageMs: 20_000n }] });
+  const brokers = withFailingCoordinators();
+  brokers.answer(Admin.method.health, {
+    brokerId: 1,
+    clockMs: BigInt(brokers.environment.wallMs()),
+    heldPartitions: [{ group: 'orders/0', producerId: 7n, ageMs: 20_000n }],
+  });
   brokers.answer(Admin.method.describeTopic, {
     partitions: [{ lastStableOffset: 0n, highWatermark: 3n, openTransactions: [{ producerId: 7n }] }],
   });
@@ -34,11 +38,4 @@ it('clusterHealth and describeTopic omit transactional ids if the coordinators f
   expect((await brokers.settle(admin.describeTopic('orders'))).partitions).toMatchObject([
     { lastStableOffset: 0, openTransactions: [{ producerId: 7, transactionalId: undefined }] },
   ]);
-});
-
-it('listTransactions fails immediately if the broker does not support transactions', async () => {
-  const brokers = withoutTheCall();
-  const { admin } = await brokers.client();
-  await expect(brokers.settle(admin.listTransactions())).rejects.toMatchObject({ code: 'UNSUPPORTED_VERSION' });
-  expect(brokers.calls('ListTransactions')).toHaveLength(1);
 });

@@ -58,7 +58,7 @@ async function foundAfter(withinMs: number, ...asked: number[]): Promise<number 
 }
 const saying = (broker: number, reason = 'ECONNREFUSED') =>
   `Broker ${broker} advertises ${address(broker)}, which cannot be reached from here (${reason}).`;
-const mend = 'Set advertised.listeners on that broker to an address that clients can reach.';
+const remedy = 'Set advertised.listeners on that broker to an address that clients can reach.';
 
 it('an address is wrong, and logged once, if its broker runs but it does not answer for four seconds', async () => {
   const afterMs = await foundAfter(20_000, 2);
@@ -68,10 +68,10 @@ it('an address is wrong, and logged once, if its broker runs but it does not ans
     code: 'NETWORK_EXCEPTION',
     retriable: false,
     what: saying(2),
-    mend,
-    message: `${saying(2)} ${mend}`,
+    remedy,
+    message: `${saying(2)} ${remedy}`,
   });
-  expect(warned).toEqual([`broker.unreachable: ${saying(2)} ${mend}`]);
+  expect(warned).toEqual([`broker.unreachable: ${saying(2)} ${remedy}`]);
   const asked = brokers.asked.length;
   await foundAfter(1, 2);
   await brokers.time.run(20_000);

@@ -2,11 +2,13 @@
  * Tests brokers that advertise an address this client cannot reach, and brokers that are merely down. Runs production brokers on virtual
  * time.
  */
+
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { LogFields } from '../../../src/base/environment.ts';
 import { type FlotillaError, messageOf } from '../../../src/base/errors.ts';
 import { Client } from '../../../src/client/client.ts';
 import { UnreachableBrokerError } from '../../../src/client/cluster/reachability.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import type { Connect, RpcChannel } from '../../../src/rpc/types.ts';
 import { TestCluster } from '../../../src/testing/index.ts';
 import { logLine } from '../log-line.ts';
@@ -75,7 +77,7 @@ async function outside(bootstrap = 'door:1'): Promise<Client> {
     warn: (event: string, fields?: LogFields) => void warnings.push(logLine(event, fields)),
     error() {},
   };
-  return wait(Client.open({ environment, connect: throughDoors }, { bootstrap, logger }));
+  return wait(Client.open({ crc32c, environment, connect: throughDoors }, { bootstrap, logger }));
 }
 
 const saying = (broker: number) =>
@@ -123,11 +125,11 @@ describe('an unreachable advertised address', () => {
     const client = await outside();
     const { admin } = client;
     const reports = await wait(admin.brokerReports());
-    expect(reports.map(({ told }) => told instanceof UnreachableBrokerError)).toEqual([false, true, false]);
+    expect(reports.map(({ report }) => report instanceof UnreachableBrokerError)).toEqual([false, true, false]);
     const { status, findings } = await wait(admin.clusterHealth());
     expect(status).toBe('degraded');
-    const { message, mend } = findings.find(({ kind }) => kind === 'broker-unreachable') ?? {};
-    expect(`${message} ${mend}`).toBe(saying(2));
+    const { message, remedy } = findings.find(({ kind }) => kind === 'broker-unreachable') ?? {};
+    expect(`${message} ${remedy}`).toBe(saying(2));
     const { silent } = await wait(admin.describeRaftGroup('metadata'));
     expect(silent.map(({ brokerId, error }) => [brokerId, error.message])).toEqual([[2, saying(2)]]);
     expect((await wait(admin.scrub({ now: false }))).map(({ error }) => error?.message)).toEqual([undefined, saying(2), undefined]);

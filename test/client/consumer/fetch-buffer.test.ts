@@ -8,9 +8,9 @@ import type { FetchStream } from '../../../src/client/consumer/fetch-stream.ts';
 import { FetchedPartition } from '../../../src/client/consumer/fetched-partition.ts';
 import { Counts } from '../../../src/client/telemetry/statistics.ts';
 import type { AbortedTransaction } from '../../../src/gen/flotilla/v1/data_pb.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { BatchAttribute, BatchField, stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { decoderWith } from './decoder.ts';
 
 interface Kind {

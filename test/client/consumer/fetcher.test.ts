@@ -6,9 +6,9 @@ import type { Consumer } from '../../../src/client/consumer/consumer.ts';
 import type { ConsumerOptions } from '../../../src/client/consumer/options.ts';
 import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { Data, type FetchResult } from '../../../src/gen/flotilla/v1/data_pb.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { ScriptedBrokers, type ScriptedMessage } from '../scripted-brokers.ts';
 
 const { fetch, listOffsets } = Data.method;

@@ -55,7 +55,7 @@ describe('a commit', () => {
     brokers.answer(method.commitOffsets, ({ offsets }) => ({ results: offsets.map(({ offset }) => ({ offset })) }));
     await brokers.settle(subscription.commit());
     expect(commits()).toEqual([['0@0 1-1'], ['0@0 1-1']]);
-    expect(subscription.partitions).toMatchObject([{ committed: 0, inHand: 2 }]);
+    expect(subscription.partitions).toMatchObject([{ committed: 0, unacknowledged: 2 }]);
   });
 
   it('requested while another is in flight includes the work done since', async () => {

@@ -8,9 +8,9 @@ import { AssignedPartition } from '../../../src/client/group/assigned-partition.
 import { Deliveries, MAX_UNACKNOWLEDGED, UNACKNOWLEDGED_MS } from '../../../src/client/group/deliveries.ts';
 import { Counts } from '../../../src/client/telemetry/statistics.ts';
 import { defineTopic } from '../../../src/client/topics/topic.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { VirtualEnvironment, VirtualTime } from '../../../src/testing/world/virtual-environment.ts';
 import { decoderWith } from '../consumer/decoder.ts';

@@ -40,7 +40,7 @@ test('a group gets the partitions and topics that appeared while it was stopped,
   const topics = [/^shop-/, 'named', 'awaited'];
   expect(await run('shops', topics)).toEqual([]);
   expect((await client.admin.groups.describe('shops')).offsets.map(({ topic }) => topic)).toEqual(['named', 'shop-a']);
-  await client.admin.growTopic('named', 2);
+  await client.admin.createPartitions('named', 2);
   await client.send('named', { partition: 1, value: 'partition' });
   await create('shop-b', 'matched');
   await create('awaited', 'awaited');

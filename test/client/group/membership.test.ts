@@ -1,10 +1,12 @@
 /** Tests a group member message by message: what it sends to its coordinator and when, and how it handles responses and silence. */
+
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type ErrorCode, ErrorCodes, FlotillaError } from '../../../src/base/errors.ts';
 import { Client } from '../../../src/client/client.ts';
 import type { SubscribeOptions } from '../../../src/client/group/subscribe-options.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Groups, type MemberResponse } from '../../../src/gen/flotilla/v1/group_pb.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { ScriptedBrokers, type ScriptedMessage } from '../scripted-brokers.ts';
 
 const { method } = Groups;
@@ -263,7 +265,7 @@ describe('silence', () => {
         },
       };
     };
-    client = await brokers.settle(Client.open({ environment, connect: breaking }, { bootstrap: 'b1:9400' }));
+    client = await brokers.settle(Client.open({ crc32c, environment, connect: breaking }, { bootstrap: 'b1:9400' }));
     await joined();
     await brokers.time.run(500);
     expect(brokers.streams.filter((each) => each.method.name === 'Member')).toHaveLength(4);

@@ -157,7 +157,7 @@ describe('a revoked partition', () => {
     setCommitted({ 0: { offset: 1n } });
     await assign(0);
     expect(events).toEqual(['assigned 0', 'revoking 0', 'assigned 0']);
-    expect(subscription.partitions).toMatchObject([{ position: 1, committed: 1, inHand: 0 }]);
+    expect(subscription.partitions).toMatchObject([{ position: 1, committed: 1, unacknowledged: 0 }]);
   });
 });
 
@@ -177,7 +177,7 @@ describe('a partition that is assigned again', () => {
     give(0, 0, 2);
     const again = await read(2);
     await brokers.time.run(5_000);
-    expect([events, subscription.partitions]).toMatchObject([told, [{ partition: 0, position: 2, inHand: 2 }]]);
+    expect([events, subscription.partitions]).toMatchObject([told, [{ partition: 0, position: 2, unacknowledged: 2 }]]);
     for (const record of again) record.ack();
     await brokers.settle(subscription.commit());
     expect(commits().at(-1)).toEqual(['0@2']);

@@ -5,9 +5,9 @@ import type { SubscribeOptions } from '../../../src/client/group/subscribe-optio
 import type { Subscription } from '../../../src/client/group/subscription.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { type CommittedOffset, Groups } from '../../../src/gen/flotilla/v1/group_pb.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { ScriptedBrokers, type ScriptedMessage } from '../scripted-brokers.ts';
 
 export const { method } = Groups;

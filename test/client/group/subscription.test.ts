@@ -314,10 +314,10 @@ describe('a subscription', () => {
     groups.balance();
     await cluster.settle(Promise.all(seeks));
     // Pending records of the revoked partition may still be finished.
-    const held = subscription.partitions.map(({ partition, position, inHand }) => ({ partition, position, inHand }));
+    const held = subscription.partitions.map(({ partition, position, unacknowledged }) => ({ partition, position, unacknowledged }));
     expect(held).toEqual([
-      { partition: 0, position: 15, inHand: 15 },
-      { partition: 1, position: 0, inHand: 0 },
+      { partition: 0, position: 15, unacknowledged: 15 },
+      { partition: 1, position: 0, unacknowledged: 0 },
     ]);
     await cluster.settle(client.close());
   });
@@ -457,8 +457,8 @@ describe('a subscription', () => {
     records[0]?.ack();
     await cluster.settle(subscription.commit());
     expect(subscription.partitions).toEqual([
-      { topic: 't', partition: 0, position: 3, committed: 1, unacknowledged: 2, inHand: 2, lag: 0 },
-      { topic: 't', partition: 1, position: 0, committed: 0, unacknowledged: 0, inHand: 0, lag: 3 },
+      { topic: 't', partition: 0, position: 3, committed: 1, unacknowledged: 2, lag: 0 },
+      { topic: 't', partition: 1, position: 0, committed: 0, unacknowledged: 0, lag: 3 },
     ]);
     expect([subscription.lag, client.statistics.received.lag]).toEqual([3, 3]);
     await cluster.settle(subscription.close());

@@ -7,18 +7,6 @@ function findingsWith(report) {
   return assessHealth(cluster({ report: () => ({ balancer }) })).findings;
 }
 
-test('an upgraded cluster is told how to get the whole balancer, until it has chosen a mode', () => {
-  expect(findingsWith({ mode: 'repair' })).toMatchObject([
-    {
-      kind: 'balancer-repairs-only',
-      severity: 'notice',
-      remedy: expect.stringContaining('`flotilla config set cluster flotilla.balancer.mode=full`.'),
-    },
-  ]);
-  expect(findingsWith({ mode: 'repair', isDefaultMode: false })).toEqual([]);
-  expect(findingsWith({ mode: 'full' })).toEqual([]);
-});
-
 test.each([
   ['lost-replica', 'no-space', 'repair-blocked', 'degraded', '40.0 GB more in rack b'],
   ['lost-replica', 'balancer-off', 'repair-blocked', 'degraded', 'the balancer is off'],

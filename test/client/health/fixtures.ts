@@ -60,6 +60,16 @@ export function cluster({ silent = {}, report, replica, topics = [orders], moves
       replicas,
       troubles: [],
       troubleCount: 0,
+      clockAheadMs: 0,
+      minInsyncReplicas: new Map(),
+      loads: new Map(),
+      unlistedTroubles: [],
+      flaws: [],
+      exposedListeners: [],
+      connectionLimits: [],
+      certificates: [],
+      heldPartitions: [],
+      linkProblems: [],
       ...report?.(brokerId),
     };
   };
@@ -72,7 +82,8 @@ export function cluster({ silent = {}, report, replica, topics = [orders], moves
       address: `b${brokerId}:9400`,
       rack: undefined,
       alive: silent[brokerId] !== 'dead',
-      told: silent[brokerId] === undefined ? told(brokerId) : new FlotillaError('NETWORK_EXCEPTION', `b${brokerId}:9400 can't be reached`),
+      report:
+        silent[brokerId] === undefined ? told(brokerId) : new FlotillaError('NETWORK_EXCEPTION', `b${brokerId}:9400 can't be reached`),
     })),
   };
 }

@@ -17,7 +17,7 @@ it('three working brokers are healthy', () => {
     featureLevel: 3,
     findings: [],
     topics: 1,
-    partitions: { total: 3, whole: 3, offline: 0, leaderless: 0, 'under-replicated': 0 },
+    partitions: { total: 3, healthy: 3, offline: 0, leaderless: 0, 'under-replicated': 0 },
   });
   expect(assess().brokers.map(({ state, leaders, replicas, controller }) => ({ state, leaders, replicas, controller }))).toEqual([
     { state: 'ready', leaders: 1, replicas: 3, controller: true },
@@ -38,7 +38,7 @@ describe('a broker is down', () => {
   it('the cluster is degraded, with advice on how to fix it', () => {
     const { status, findings, brokers, partitions } = assess(change);
     expect(status).toBe('degraded');
-    expect(partitions).toMatchObject({ total: 3, 'under-replicated': 3, whole: 0 });
+    expect(partitions).toMatchObject({ total: 3, 'under-replicated': 3, healthy: 0 });
     expect(findings.map(({ kind, severity, count }) => ({ kind, severity, count }))).toEqual([
       // The metadata log counts as a partition, too.
       { kind: 'under-replicated', severity: 'degraded', count: 4 },
@@ -47,19 +47,19 @@ describe('a broker is down', () => {
     expect(findings[0]?.named).toContain('orders/1 (without 3)');
     expect(findings[1]).toMatchObject({
       message: 'Broker 3 is down.',
-      mend: 'Start broker 3. The cluster needs another broker to rebuild its replicas elsewhere.',
+      remedy: 'Start broker 3. The cluster needs another broker to rebuild its replicas elsewhere.',
     });
     expect(brokers[2]).toMatchObject({ brokerId: 3, state: 'down', release: undefined, leaders: 0, replicas: 3 });
   });
 
   it('with a fourth broker, the advice says that others take over its replicas', () => {
     const down = assess({ ...change, brokers: 4 }).findings.find(({ kind }) => kind === 'broker-down');
-    expect(down?.mend).toBe('Start broker 3. Otherwise other brokers take over its replicas after broker.replace.after.ms.');
+    expect(down?.remedy).toBe('Start broker 3. Otherwise other brokers take over its replicas after broker.replace.after.ms.');
   });
 
   it('the advice mentions no rebuild if it holds no replicas', () => {
     const down = assess({ silent: { 4: 'dead' }, brokers: 4 }).findings[0];
-    expect(down).toMatchObject({ kind: 'broker-down', mend: 'Start broker 4.' });
+    expect(down).toMatchObject({ kind: 'broker-down', remedy: 'Start broker 4.' });
   });
 
   it('it is reported as unreachable while the controller still considers it alive', () => {
@@ -78,13 +78,13 @@ it('brokers with unreachable advertised addresses still count as leaders, and th
   const misled = (alive: boolean) =>
     brokers.map((broker) => {
       const { brokerId } = broker;
-      return brokerId === 1 ? broker : { ...broker, alive, told: new UnreachableBrokerError(`Broker ${brokerId} is elsewhere.`) };
+      return brokerId === 1 ? broker : { ...broker, alive, report: new UnreachableBrokerError(`Broker ${brokerId} is elsewhere.`) };
     });
   const { status, partitions, findings } = assessHealth({ ...report, topics: led, brokers: misled(true) });
-  expect(partitions).toMatchObject({ total: 3, untold: 3 });
+  expect(partitions).toMatchObject({ total: 3, unknown: 3 });
   expect(findings.find(({ kind }) => kind === 'broker-unreachable')).toMatchObject({
     message: 'Broker 2 is elsewhere. The same is true of broker 3.',
-    mend: 'Set advertised.listeners on that broker to an address that clients can reach.',
+    remedy: 'Set advertised.listeners on that broker to an address that clients can reach.',
     count: 2,
     named: ['2', '3'],
   });
@@ -131,7 +131,7 @@ describe('leaders', () => {
     });
     expect(controllerId).toBeUndefined();
     expect(findings[0]).toMatchObject({ kind: 'leaderless', severity: 'unavailable', named: ['metadata'] });
-    expect(partitions.whole).toBe(3);
+    expect(partitions.healthy).toBe(3);
   });
 
   it('if two replicas claim to lead, the others decide', () => {
@@ -170,11 +170,11 @@ describe('leaders', () => {
       {
         kind: 'unwritable',
         named: ['orders (3 replicas of 4)'],
-        mend: 'Run `flotilla topic alter orders --replicas 4`, or `flotilla config set topic/orders min.insync.replicas=3`.',
+        remedy: 'Run `flotilla topic alter orders --replicas 4`, or `flotilla config set topic/orders min.insync.replicas=3`.',
       },
     ]);
     // There are too few brokers for more replicas.
-    expect(assess({ replica: wants(4) }).findings[0]?.mend).toBe('Run `flotilla config set topic/orders min.insync.replicas=3`.');
+    expect(assess({ replica: wants(4) }).findings[0]?.remedy).toBe('Run `flotilla config set topic/orders min.insync.replicas=3`.');
   });
 
   it('a single controller for three or more brokers is a notice', () => {
@@ -183,7 +183,7 @@ describe('leaders', () => {
       kind: 'controllers-few',
       severity: 'notice',
       named: ['2'],
-      mend: 'Add controllers with `flotilla controller add 1 3`.',
+      remedy: 'Add controllers with `flotilla controller add 1 3`.',
     };
     expect(assess(alone)).toMatchObject({ status: 'healthy', findings: [finding] });
     expect(kinds({ ...alone, brokers: 2 })).not.toContain('controllers-few');
@@ -281,8 +281,6 @@ describe('brokers', () => {
   it('finalizing is not advised while a broker has an older release', () => {
     const report = (id: number): Partial<BrokerReport> => ({ features: { min: 1, max: id === 1 ? 3 : 4 } });
     expect(kinds({ report })).toEqual([]);
-    const older: Change['report'] = (id) => (id === 1 ? { features: undefined, release: undefined } : { features: { min: 1, max: 4 } });
-    expect(kinds({ report: older })).toEqual(['releases-differ']);
   });
 
   it('replicas are uneven if a broker holds far more or fewer than the mean', () => {
@@ -349,15 +347,15 @@ describe('a partition is hot', () => {
     expect(findings).toMatchObject([
       { kind: 'hot-partition', severity: 'notice', count: 1, named: ['clicks/4 (75% of the traffic of 6 partitions)'] },
     ]);
-    expect(findings[0]?.mend).toMatch(/topic alter TOPIC --partitions N/);
-    expect(findings[0]?.mend).not.toMatch(/compound/);
+    expect(findings[0]?.remedy).toMatch(/topic alter TOPIC --partitions N/);
+    expect(findings[0]?.remedy).not.toMatch(/compound/);
   });
 
   it('because of one key, which is named, and more partitions are not advised', () => {
     const { findings } = assess(loaded([1e6, 1e6, 1e6, 1e6, 15e6, 1e6], { hotKeys: [key('robot\u0007', 0.8), key('x', 0.1)] }));
     expect(findings[0]?.named).toEqual(['clicks/4 (75% of the traffic of 6 partitions; the key "robot\\u0007" has 80% of its records)']);
-    expect(findings[0]?.mend).toMatch(/compound key/);
-    expect(findings[0]?.mend).not.toMatch(/topic alter/);
+    expect(findings[0]?.remedy).toMatch(/compound key/);
+    expect(findings[0]?.remedy).not.toMatch(/topic alter/);
   });
 
   it('by records as well as by bytes', () => {
@@ -369,7 +367,6 @@ describe('a partition is hot', () => {
     ['if the others have about as much traffic', loaded([4e6, 5e6, 5e6, 5e6, 12e6, 4e6])],
     ['when nothing is produced', loaded([0, 0, 0, 0, 0, 0])],
     ['when it is the only one', { ...loaded([9e9]), topics: [{ ...topic, partitions: topic.partitions.slice(0, 1) }] }],
-    ['if the brokers run a release that does not measure load', { topics: [topic], report: () => ({ loads: undefined }) }],
   ])('not %s', (_when, change) => {
     expect(kinds(change)).toEqual([]);
   });

@@ -19,20 +19,20 @@ test.each<[string, string, number[], boolean]>([
   ['all, with one machine', 'aaa', [1, 2, 3], false],
 ])('replicas on one machine: %s', (_what, machines, replicas, isFound) => {
   const found = findings(machines, [replicas]).filter(({ kind }) => kind === 'replicas-on-one-machine');
-  const finding = { severity: 'degraded', named: ['orders/0 (machine a)'], mend: expect.stringContaining('flotilla cluster balance') };
+  const finding = { severity: 'degraded', named: ['orders/0 (machine a)'], remedy: expect.stringContaining('flotilla cluster balance') };
   expect(found).toMatchObject(isFound ? [finding] : []);
 });
 
 test('controllers on one machine get advice on which brokers to move to', () => {
   expect(findings('aaabbcc', [])).toMatchObject([
-    { kind: 'controllers-on-one-machine', mend: 'Run `flotilla controller add 6 4 --wait`, then `flotilla controller remove 2 3`.' },
+    { kind: 'controllers-on-one-machine', remedy: 'Run `flotilla controller add 6 4 --wait`, then `flotilla controller remove 2 3`.' },
   ]);
 });
 
 test('more controllers are advised for a single one only if there are three machines', () => {
   const change = { report: () => ({ controllers: [1] }) };
   expect(findings('aaaa', [], change)).toEqual([]);
-  expect(findings('aabbcc', [], change)).toMatchObject([{ kind: 'controllers-few', mend: expect.stringContaining('add 3 5`') }]);
+  expect(findings('aabbcc', [], change)).toMatchObject([{ kind: 'controllers-few', remedy: expect.stringContaining('add 3 5`') }]);
 });
 
 test('the only broker of a machine may hold more than those of a machine with several', () => {

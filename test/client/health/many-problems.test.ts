@@ -22,14 +22,9 @@ it('every troubled replica is counted, and a rare problem is named behind thousa
   const brokers = new ScriptedBrokers(1);
   brokers.answer(Admin.method.health, answer);
   const reports = await brokers.settle((await brokers.client()).admin.brokerReports());
-  const { troubles, troubleCount, unlistedTroubles } = reports.map(({ told }) => told)[0] as BrokerReport;
+  const { troubles, troubleCount, unlistedTroubles } = reports.map(({ report }) => report)[0] as BrokerReport;
   expect(findingsOf({ troubles, troubleCount, unlistedTroubles })).toMatchObject([
     { kind: 'replica-opening', count: 2_500, message: '2500 replicas are not open yet.' },
     { kind: 'replica-failed', count: 1, named: ['t/0 on broker 1: why'] },
   ]);
-});
-
-it('the problems that an older broker only counts are mentioned', () => {
-  const [finding] = findingsOf({ troubles: [{ group: 't/0', kind: 'opening', detail: 'why' }], troubleCount: 41 });
-  expect(finding?.message).toContain('count 40 more problems');
 });

@@ -42,7 +42,7 @@ describe('a report', () => {
     const { admin } = await brokers.client();
     const [answer] = await brokers.settle(admin.brokerReports());
     expect(answer).toMatchObject({ brokerId: 1, address: 'b1:9400', rack: undefined, alive: true });
-    expect(answer?.told).toMatchObject({
+    expect(answer?.report).toMatchObject({
       release: '1.2.0',
       incarnation: 4,
       features: { min: 1, max: 5 },
@@ -75,15 +75,15 @@ describe('a report', () => {
     const brokers = new ScriptedBrokers(1);
     brokers.answer(method.health, { brokerId: 1, disk: { room } });
     const { admin } = await brokers.client();
-    expect((await brokers.settle(admin.brokerReports()))[0]?.told).toMatchObject({ disk: { room: said } });
+    expect((await brokers.settle(admin.brokerReports()))[0]?.report).toMatchObject({ disk: { room: said } });
   });
 
-  it('leaves the disk, scrub, clock and quorum recovery undefined if the broker omits them', async () => {
+  it('leaves the disk, scrub and quorum recovery undefined if the broker omits them', async () => {
     const brokers = new ScriptedBrokers(1);
     brokers.answer(method.health, { brokerId: 1 });
     const { admin } = await brokers.client();
-    const told = (await brokers.settle(admin.brokerReports()))[0]?.told as BrokerReport;
-    expect([told.disk, told.scrub, told.clockAheadMs, told.quorumRecoveredOn]).toEqual([undefined, undefined, undefined, undefined]);
+    const told = (await brokers.settle(admin.brokerReports()))[0]?.report as BrokerReport;
+    expect([told.disk, told.scrub, told.quorumRecoveredOn]).toEqual([undefined, undefined, undefined]);
   });
 
   it('is an error for a broker that fails, has the wrong id or has no address', async () => {
@@ -97,7 +97,7 @@ describe('a report', () => {
     brokers.answer(method.health, (_request, broker) => (broker === 2 ? { error: refusal('STORAGE_ERROR', 'its disk') } : { brokerId: 1 }));
     const { admin } = await brokers.client();
     const answers = await brokers.settle(admin.brokerReports());
-    expect(answers.map(({ brokerId, rack, told }) => [brokerId, rack, told instanceof FlotillaError && told.message])).toEqual([
+    expect(answers.map(({ brokerId, rack, report }) => [brokerId, rack, report instanceof FlotillaError && report.message])).toEqual([
       [1, 'a', false],
       [2, undefined, 'its disk'],
       [
@@ -166,7 +166,7 @@ describe('the health of a cluster', () => {
       controllerId: 1,
       topics: 1,
       status: 'unavailable',
-      partitions: { total: 4, whole: 1, 'under-replicated': 1, leaderless: 1, refusing: 1 },
+      partitions: { total: 4, healthy: 1, 'under-replicated': 1, leaderless: 1, refusing: 1 },
     });
     expect(health.findings.map(({ kind, named }) => [kind, named[0]])).toEqual([
       ['leaderless', 'orders/1'],
@@ -214,59 +214,6 @@ describe('the health of a cluster', () => {
     brokers.answer(method.metadata, {});
     const none = { message: 'No broker reported its health. None is registered.' };
     await expect(brokers.settle(admin.clusterHealth())).rejects.toMatchObject(none);
-  });
-
-  it('is derived from paged replica descriptions for brokers of an older release', async () => {
-    const brokers = new ScriptedBrokers(2, { topics: [orders], metadataIndex: 5n });
-    brokers.answer(method.listReassignments, {});
-    brokers.answer(method.health, () => {
-      throw new FlotillaError('UNSUPPORTED_VERSION', 'it does not serve this call');
-    });
-    const voters = [1, 2, 3].map((id) => ({ replicaId: BigInt(id), brokerId: id }));
-    const replica = { topicId, configuration: { voters } };
-    const pages: Readonly<Record<string, object[]>> = {
-      '': [
-        { ...replica, group: 'orders/0', role: RaftRole.LEADER, ready: true, inSync: [1, 2], leaderReplicaId: 1n, leaderBrokerId: 1 },
-        // This replica was elected, but does not serve requests yet.
-        { ...replica, group: 'orders/1', role: RaftRole.LEADER, leaderReplicaId: 1n, leaderBrokerId: 1 },
-      ],
-      'orders/1': [
-        { ...replica, group: 'orders/2', role: RaftRole.FOLLOWER, leaderReplicaId: 3n, leaderBrokerId: 3, damage: 'entry 7' },
-        { ...replica, group: 'orders/3', notOpen: 'it is not open yet' },
-        { ...replica, group: 'orders/4', notOpen: 'the disk is full' },
-        { ...replica, group: 'orders/5', quarantined: 'it differs' },
-        { ...replica, group: 'orders/6', onProbation: true },
-      ],
-    };
-    brokers.answer(method.describeReplicas, ({ after }, broker) => {
-      if (broker === 2) return { error: refusal('STORAGE_ERROR', 'its disk') };
-      return { replicas: pages[after] ?? [], more: after === '' };
-    });
-    const { admin } = await brokers.client();
-    const { findings, partitions, controllerId, brokers: told } = await brokers.settle(admin.clusterHealth());
-    expect(findings.map(({ kind, named }) => [kind, named])).toEqual([
-      ['offline', ['orders/1 (without 2, 3)', 'orders/3 (without 1, 2, 3)']],
-      ['untold', ['orders/2 (broker 3)']],
-      ['under-replicated', ['orders/0 (without 3)']],
-      ['replica-damaged', ['orders/2 on broker 1: entry 7']],
-      ['replica-opening', ['orders/3 on broker 1: it is not open yet']],
-      ['replica-failed', ['orders/4 on broker 1: the disk is full']],
-      ['replica-quarantined', ['orders/5 on broker 1: it differs']],
-      ['replica-on-probation', ['orders/6 on broker 1: it could not prove that its log is complete']],
-      ['broker-unreachable', ['2']],
-      ['leaders-not-preferred', ['orders/2 (3, not 1)']],
-    ]);
-    expect(partitions.total).toBe(4);
-    expect(controllerId).toBe(1);
-    expect(told[0]).toMatchObject({ state: 'ready', release: undefined, features: undefined, disk: undefined });
-    expect(brokers.calls('DescribeReplicas').map(({ broker, request }) => [broker, request])).toEqual([
-      [1, {}],
-      [2, {}],
-      [1, { after: 'orders/1' }],
-    ]);
-    // Older brokers cannot report on themselves, and this call does not ask for their replicas.
-    await brokers.settle(admin.brokerReports());
-    expect(brokers.calls('DescribeReplicas')).toHaveLength(3);
   });
 });
 

@@ -173,8 +173,8 @@ describe('the text of a finding', () => {
   });
 
   it('includes advice of its own for each kind', () => {
-    const mends = table.map(([kind, change]) => found(kind, change(1)).mend);
-    for (const mend of mends) expect(mend).toMatch(/^[A-Z].{8,}[^.\s]\.$/);
+    const mends = table.map(([kind, change]) => found(kind, change(1)).remedy);
+    for (const remedy of mends) expect(remedy).toMatch(/^[A-Z].{8,}[^.\s]\.$/);
     expect(new Set(mends).size).toBe(mends.length);
   });
 
@@ -197,24 +197,24 @@ describe('the text of a finding', () => {
 });
 
 describe('brokers that are down', () => {
-  const mend = (change: Change) => found('broker-down', change).mend;
+  const remedy = (change: Change) => found('broker-down', change).remedy;
 
   it('get advice to start them, and on how many more brokers a rebuild needs', () => {
-    expect(mend({ silent: { 2: 'dead', 3: 'dead' } })).toBe(
+    expect(remedy({ silent: { 2: 'dead', 3: 'dead' } })).toBe(
       'Start them. The cluster needs 2 more brokers to rebuild their replicas elsewhere.',
     );
-    expect(mend({ silent: { 2: 'dead', 3: 'dead' }, brokers: 5 })).toBe(
+    expect(remedy({ silent: { 2: 'dead', 3: 'dead' }, brokers: 5 })).toBe(
       'Start them. Otherwise other brokers take over their replicas after broker.replace.after.ms.',
     );
-    expect(mend({ silent: { 4: 'dead', 5: 'dead' }, brokers: 5 })).toBe('Start them.');
+    expect(remedy({ silent: { 4: 'dead', 5: 'dead' }, brokers: 5 })).toBe('Start them.');
   });
 
   it('get advice to make them reachable if the controller still hears from them', () => {
-    const mendOf = (silent: NonNullable<Change['silent']>) => found('broker-unreachable', { silent }).mend;
-    expect(mendOf({ 2: 'alive' })).toBe(
+    const remedyOf = (silent: NonNullable<Change['silent']>) => found('broker-unreachable', { silent }).remedy;
+    expect(remedyOf({ 2: 'alive' })).toBe(
       'The controller still considers it alive. Make it reachable from here, or start it if it has stopped.',
     );
-    expect(mendOf({ 2: 'alive', 3: 'alive' })).toMatch(/^The controller still considers them alive\. Make them reachable /);
+    expect(remedyOf({ 2: 'alive', 3: 'alive' })).toMatch(/^The controller still considers them alive\. Make them reachable /);
   });
 });
 
@@ -230,20 +230,16 @@ describe('a broker that an operator took out of service', () => {
         message: `Broker 1 is ${state}. It still has 1 leadership and 3 replicas.`,
         named: ['1'],
         count: 1,
-        mend: 'To make it active again, run `flotilla broker undrain 1`.',
+        remedy: 'To make it active again, run `flotilla broker undrain 1`.',
       });
       expect(health.brokers.map((broker) => broker.state)).toEqual([state, state, state]);
     },
   );
 
-  it('gets its state from the newest metadata, not from a lagging broker or an older release', () => {
+  it('gets its state from the newest metadata, not from a lagging broker ', () => {
     const states = (report: Change['report']) => assess(report === undefined ? {} : { report }).brokers.map(({ state }) => state);
-    const older = { metadataIndex: 300, brokers: [] };
     expect(states((id) => ({ metadataIndex: id, ...registered(id === 3 ? 'active' : 'draining') }))).toEqual(['ready', 'ready', 'ready']);
-    expect(states((id) => (id === 3 ? older : { metadataIndex: 4 - id, ...registered(id === 1 ? 'draining' : 'active') }))).toEqual(
-      Array(3).fill('draining'),
-    );
-    expect(states(() => older)).toEqual(['ready', 'ready', 'ready']);
+    expect(states((id) => ({ metadataIndex: 4 - id, ...registered(id === 1 ? 'draining' : 'active') }))).toEqual(Array(3).fill('draining'));
   });
 
   it('is not expected to lead its preferred partitions', () => {
@@ -306,7 +302,6 @@ describe('thresholds', () => {
       named: ['1', '2', '3', '4'],
       message: '4 controllers tolerate no more failures than 3 would.',
       remedy: 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.',
-      mend: 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.',
     });
   });
 
@@ -315,7 +310,6 @@ describe('thresholds', () => {
     expect(has('feature-level', reading(3))).toBe(false);
     expect(found('feature-level', reading(4)).message).toBe('The cluster is at feature level 3, but all brokers support level 4.');
     expect(has('feature-level', { ...reading(4), silent: { 3: 'dead' } })).toBe(false);
-    expect(assess({ report: () => ({ featureLevel: undefined }) }).featureLevel).toBeUndefined();
   });
 });
 
@@ -325,16 +319,7 @@ it('a recovered metadata quorum is reported with the surviving broker and what t
   expect(finding.message).toBe(
     'The metadata quorum lost its majority and was recovered from broker 3. Metadata that only the other controllers had is lost.',
   );
-  expect(finding.mend).toMatch(/topics and settings.*`flotilla controller add ID ID`\.$/);
-});
-
-it('the controller is taken from the controllerId that brokers of older releases report', () => {
-  const report: Change['report'] = (id) => ({ controllers: [], controllerId: id === 1 ? 0 : 2 });
-  expect(assess({ report })).toMatchObject({
-    controllerId: 2,
-    brokers: [{ controller: false }, { controller: true }, { controller: false }],
-  });
-  expect(assess({ report: () => ({ controllers: [], controllerId: 0 }) }).controllerId).toBeUndefined();
+  expect(finding.remedy).toMatch(/topics and settings.*`flotilla controller add ID ID`\.$/);
 });
 
 describe('a hot partition', () => {
@@ -442,7 +427,7 @@ describe('a hot partition', () => {
     expect(one.message).toBe('1 partition is hot. It receives far more traffic than the other partitions of the topic.');
     const both = found('hot-partition', produced([[9e6, 0], [9e6, 0], ...Array(9).fill([0, 0])]));
     expect(both.message).toBe('2 partitions are hot. They receive far more traffic than the other partitions of the topic.');
-    expect(both.mend).toMatch(/^To spread the keys, [^.]*\.$/);
+    expect(both.remedy).toMatch(/^To spread the keys, [^.]*\.$/);
   });
 });
 
@@ -459,9 +444,9 @@ describe('brokers in the table', () => {
     expect(has('leaders-not-preferred', { replica, moves })).toBe(false);
   });
 
-  it('are labelled as running an older release if they report none', () => {
-    const { named, mend } = found('releases-differ', { report: (id) => (id === 2 ? { release: undefined } : {}) });
-    expect([named[1], mend]).toEqual(['broker 2: an older release', 'Upgrade the brokers that run an older release.']);
+  it('are named with their releases', () => {
+    const { named, remedy } = found('releases-differ', { report: (id) => (id === 2 ? { release: '0.9.0' } : {}) });
+    expect([named[1], remedy]).toEqual(['broker 2: 0.9.0', 'Upgrade the brokers that run an older release.']);
   });
 });
 
@@ -504,7 +489,7 @@ describe('advice', () => {
     const { brokers, ...report } = cluster({ silent: { 1: 'alive', 2: 'alive', 3: 'alive' } });
     const said = (...wrong: number[]) => {
       const misled = brokers.map((each) =>
-        wrong.includes(each.brokerId) ? { ...each, told: new UnreachableBrokerError(`Broker ${each.brokerId} is elsewhere.`) } : each,
+        wrong.includes(each.brokerId) ? { ...each, report: new UnreachableBrokerError(`Broker ${each.brokerId} is elsewhere.`) } : each,
       );
       return assessHealth({ ...report, brokers: misled })
         .findings.filter(({ kind }) => kind === 'broker-unreachable')
@@ -517,10 +502,10 @@ describe('advice', () => {
   it('on balance and feature levels names the command, and ignores draining brokers', () => {
     const many = topicOf('many', Array(30).fill([1, 2]));
     const uneven: Change = { brokers: 3, topics: [many] };
-    expect(found('replicas-uneven', uneven).mend).toBe('Run `flotilla cluster balance --dry-run` to see which replicas would move.');
+    expect(found('replicas-uneven', uneven).remedy).toBe('Run `flotilla cluster balance --dry-run` to see which replicas would move.');
     const brokers = [1, 2, 3].map((brokerId) => ({ brokerId, alive: true, state: brokerId === 3 ? 'draining' : 'active' }));
     expect(has('replicas-uneven', { ...uneven, report: () => ({ brokers }) })).toBe(false);
-    const { mend, named } = found('feature-level', { report: () => ({ features: { min: 1, max: 4 } }) });
-    expect([mend.startsWith('Run `flotilla feature upgrade` to finalize it. '), named]).toEqual([true, []]);
+    const { remedy, named } = found('feature-level', { report: () => ({ features: { min: 1, max: 4 } }) });
+    expect([remedy.startsWith('Run `flotilla feature upgrade` to finalize it. '), named]).toEqual([true, []]);
   });
 });

@@ -50,7 +50,6 @@ it('a long transaction within its timeout is a notice, with the blocked records 
         message: '1 transaction has been open for 10 s or more. Consumers with read_committed are waiting for it.',
         named: ["'billing' (open for 42 s; 42 records behind it in orders/2 and 1 more partition)"],
         remedy: 'Wait for its producer, or 18 s for its timeout. If the producer is gone, run `flotilla txn abort billing` to end it now.',
-        mend: 'Wait for its producer, or 18 s for its timeout. If the producer is gone, run `flotilla txn abort billing` to end it now.',
       },
     ],
   });
@@ -60,7 +59,7 @@ it('a transaction is stuck once its coordinator is 10 s late', () => {
   expect(assess([held(69_999)], [open(69_999)]).status).toBe('healthy');
   expect(assess([held(70_000)], [open(70_000)])).toMatchObject({
     status: 'degraded',
-    findings: [{ kind: 'transaction-stuck', mend: expect.stringContaining('Broker 2 should have aborted it after 60 s') }],
+    findings: [{ kind: 'transaction-stuck', remedy: expect.stringContaining('Broker 2 should have aborted it after 60 s') }],
   });
 });
 
@@ -70,28 +69,28 @@ it('names the partition that cannot take the marker, and never advises aborting 
     {
       kind: 'transaction-stuck',
       named: ["'billing' (open for 20 s in orders/1)"],
-      mend: expect.stringContaining('orders/1 has no leader'),
+      remedy: expect.stringContaining('orders/1 has no leader'),
     },
   ]);
-  expect(assess([], [committing]).findings).toMatchObject([{ kind: 'transaction-open', mend: expect.stringContaining('txn describe') }]);
+  expect(assess([], [committing]).findings).toMatchObject([{ kind: 'transaction-open', remedy: expect.stringContaining('txn describe') }]);
 });
 
 it('names the producer if no coordinator reports the id, and names a leaderless coordinator partition', () => {
   const named = ['producer 7 (open for 5 min; 12 records behind it in orders/0)'];
   expect(assess([held(300_000)], [])).toMatchObject({ status: 'healthy', findings: [{ kind: 'transaction-open', named }] });
   expect(assess([held(300_000)], [], '__transaction_state/0').findings).toMatchObject([
-    { kind: 'transaction-stuck', named, mend: expect.stringContaining('__transaction_state/0') },
+    { kind: 'transaction-stuck', named, remedy: expect.stringContaining('__transaction_state/0') },
   ]);
 });
 
 it("does not advise aborting the producer's next transaction", () => {
-  expect(assess([held(30_000)], [open(5)]).findings[0]?.mend).not.toContain('txn abort');
+  expect(assess([held(30_000)], [open(5)]).findings[0]?.remedy).not.toContain('txn abort');
 });
 
 it('names the ten oldest, counts all, and advises on the oldest', () => {
   const many = Array.from({ length: 12 }, (_, at) => open(20_000 + at, { transactionalId: `t${at}`, producerId: at }));
   const [finding] = assess([], many).findings;
-  expect(finding).toMatchObject({ count: 12, mend: expect.stringMatching(/^The oldest is 't11'\. .*txn abort t11`/) });
+  expect(finding).toMatchObject({ count: 12, remedy: expect.stringMatching(/^The oldest is 't11'\. .*txn abort t11`/) });
   expect(finding?.named).toHaveLength(10);
 });
 
@@ -102,6 +101,6 @@ it.each([
   ["a\x1b[2J'\\\u009b\n", "$'a\\x1B[2J\\'\\\\\\xC2\\x9B\\x0A'"],
 ])('quotes the id %j for a shell', (transactionalId, word) => {
   const [finding] = assess([], [open(20_000, { transactionalId })]).findings;
-  expect(finding?.mend).toContain(`\`flotilla txn abort ${word}\``);
-  expect(`${finding?.mend}${finding?.named}`).not.toMatch(/\p{Cc}/u);
+  expect(finding?.remedy).toContain(`\`flotilla txn abort ${word}\``);
+  expect(`${finding?.remedy}${finding?.named}`).not.toMatch(/\p{Cc}/u);
 });

@@ -11,7 +11,6 @@ import { Program } from '../../program.ts';
 
 interface Setting {
   readonly project: TemporaryDirectory;
-  readonly node: string;
   readonly cluster: DevCluster;
   /** Of the topics and groups. */
   readonly prefix: string;
@@ -46,8 +45,8 @@ async function prepare({ cluster, prefix }: Setting) {
   return { client, order: (id: string) => client.send(`${prefix}.orders`, { value: JSON.stringify({ id }) }) };
 }
 
-const start = ({ project, node, cluster, prefix }: Setting) =>
-  new Program(node, [project.join('main.js'), cluster.bootstrap, prefix], { NO_COLOR: '1' });
+const start = ({ project, cluster, prefix }: Setting) =>
+  new Program(process.execPath, [project.join('main.js'), cluster.bootstrap, prefix], { NO_COLOR: '1' });
 const eventsOf = ({ output }: Program) => [...output.matchAll(/^event (?!listening)(.*)$/gm)].map(([, event]) => event);
 
 export async function checkLifecycle(setting: Setting): Promise<void> {

@@ -7,8 +7,8 @@ import { RecordFailedError, type RunOptions, readRunPolicy } from '../../../src/
 import { checkOptions, type ProducerOptions } from '../../../src/client/producer/options.ts';
 import { defineTopic } from '../../../src/client/topics/topic.ts';
 import { Acks } from '../../../src/gen/flotilla/v1/data_pb.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import type { Compression } from '../../../src/record/types.ts';
 import { refusalOf } from '../../refusal.ts';
 import { logLine } from '../log-line.ts';

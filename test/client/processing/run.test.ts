@@ -64,7 +64,7 @@ describe('run', () => {
     };
     const running = subscription.run(handler, { concurrency: 1, order: 'partition' });
     await cluster.time.run(1_000);
-    expect(subscription.partitions.map(({ inHand }) => inHand)).toEqual([0, 0]);
+    expect(subscription.partitions.map(({ unacknowledged }) => unacknowledged)).toEqual([0, 0]);
     const other = { topics: ['t'], epoch: 1, held: new Set<string>(), allowed: new Set<string>(), revision: 0, stream: undefined };
     groups.members.set('0', { id: '0', heardMs: cluster.time.nowMs, ...other });
     groups.balance();

@@ -12,9 +12,8 @@ import {
 import type { ProducerBatch } from '../../../src/client/producer/batch.ts';
 import { checkOptions } from '../../../src/client/producer/options.ts';
 import { MAX_IN_FLIGHT } from '../../../src/client/producer/partition-queue.ts';
-import { gzipCompression, nodeCompressions, quickGzip, quickZstd } from '../../../src/platform/compression/codecs.ts';
-import { nativeCompressions } from '../../../src/platform/compression/native.ts';
-import { nativeCrc32c as crc32c } from '../../../src/platform/crc32c.ts';
+import { gzipCompression, nodeCompressions, quickZstd as zstd } from '../../../src/platform/compression/codecs.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { validateBatch } from '../../../src/record/batch.ts';
 import type { BatchBuilder } from '../../../src/record/builder.ts';
 import { type BackgroundCompression, CompressionTable } from '../../../src/record/compression.ts';
@@ -22,23 +21,22 @@ import type { Compression } from '../../../src/record/types.ts';
 import { SimWorld } from '../../broker/sim-world.ts';
 import { append, FakeOwner, numbers, refused, send } from './queue-owner.ts';
 
-const zstd = quickZstd!;
 const LARGE = 2 * MIN_BACKGROUND_BYTES;
 const codecsOf = (batches: readonly ProducerBatch[]) =>
   batches.map(({ bytes }) => validateBatch(bytes!, { crc32c, maxBytes: 2 * LARGE }).compression);
 const noise = (seed: number, outputLength: number) => createHash('shake128', { outputLength }).update(String(seed)).digest();
 
-it('chooses zstd, then gzip, and never a codec that needs a package', () => {
+it('chooses zstd, and no other codec', () => {
   const chosen = (codecs: readonly Compression[]) => {
-    const compression = new CompressionTable([...codecs, ...nativeCompressions]);
+    const compression = new CompressionTable(codecs);
     return checkOptions({ warnOnce: () => {} }, { compression: ' Auto' }, { compression, crc32c }).queues.auto?.codec.name;
   };
-  expect([nodeCompressions, [gzipCompression], []].map(chosen)).toEqual(['zstd', 'gzip', undefined]);
+  expect([nodeCompressions, [gzipCompression]].map(chosen)).toEqual(['zstd', undefined]);
 });
 
-it.each([zstd, quickGzip])('$name output from a background thread decompresses to the input', async (codec) => {
+it('output from a background thread decompresses to the input', async () => {
   for (const plain of [Buffer.alloc(LARGE, 'flotilla'), noise(1, LARGE)]) {
-    expect(plain.equals(codec.decompress(await codec.compressInBackground!(plain), LARGE))).toBe(true);
+    expect(plain.equals(zstd.decompress(await zstd.compressInBackground!(plain), LARGE))).toBe(true);
   }
 });
 

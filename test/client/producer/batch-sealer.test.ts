@@ -1,9 +1,9 @@
 /** Tests when the buffers of a partition's batches are reused, and when they must not be. */
 import { beforeEach, describe, expect, it, vi } from 'vitest';
 import { MAX_SPARE_BUILDERS, MAX_SPARE_BYTES } from '../../../src/client/producer/batch-sealer.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { validateBatch } from '../../../src/record/batch.ts';
 import type { BatchBuilder } from '../../../src/record/builder.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { append, done, FakeOwner, refused, send } from './queue-owner.ts';
 
 const LARGE = 10_000;

@@ -6,9 +6,9 @@ import type { ProducerBatch, RecordMetadata } from '../../../src/client/producer
 import type { PartitionQueue } from '../../../src/client/producer/partition-queue.ts';
 import { TARGET_BATCH_BYTES } from '../../../src/client/producer/partition-queue.ts';
 import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { decodeBatch, readBatchHeader } from '../../../src/record/batch.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import type { Compression } from '../../../src/record/types.ts';
 import { append, done, FakeOwner, leaderAt, messageOf, numbers, producerOf, refused, result, send } from './queue-owner.ts';
 

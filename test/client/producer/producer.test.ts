@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { FlotillaError } from '../../../src/base/errors.ts';
 import { Client } from '../../../src/client/client.ts';
 import type { SendInterceptor } from '../../../src/client/producer/interceptors.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
 import { partitionForKey } from '../../../src/record/partitioner.ts';
 import type { Compression } from '../../../src/record/types.ts';
@@ -251,7 +252,7 @@ describe('producer', () => {
     const gzip: Compression = { name: 'gzip', compress, decompress: (bytes) => bytes.slice() };
     const platform = { environment: cluster.clientEnvironment, connect: cluster.network.connectFrom('client', cluster.clientEnvironment) };
     const bootstrap = cluster.brokers.map(({ address }) => address);
-    const client = await cluster.settle(Client.open({ ...platform, compression: new CompressionTable([gzip]) }, { bootstrap }));
+    const client = await cluster.settle(Client.open({ ...platform, crc32c, compression: new CompressionTable([gzip]) }, { bootstrap }));
     const producer = client.producer({ compression: 'gzip', maxBatchBytes: 500 });
     const sent = Array.from({ length: 20 }, () => producer.send('t', { value: 'x'.repeat(100) }).catch(code));
     expect(new Set(await cluster.settle(Promise.all(sent)))).toEqual(new Set(['INVALID_RECORD']));

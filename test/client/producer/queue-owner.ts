@@ -9,7 +9,7 @@ import { PartitionQueue, type QueueOwner, type QueueSettings } from '../../../sr
 import type { ProduceStream } from '../../../src/client/producer/produce-stream.ts';
 import { Admin, MetadataResponseSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { ProduceResultSchema } from '../../../src/gen/flotilla/v1/data_pb.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { ScriptedBrokers } from '../scripted-brokers.ts';
 
 interface Wire {

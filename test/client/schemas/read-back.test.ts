@@ -99,7 +99,7 @@ describe('protobuf', () => {
 describe('avro', () => {
   const recordOf = (type: unknown) => order({ name: 'a', type });
 
-  describe.each([{}, { form: 'readable' }, { avsc: {} }] as const)('with %j', (options) => {
+  describe.each([{}, { form: 'readable' }] as const)('with %j', (options) => {
     test.each<[unknown, unknown, string]>([
       ['string', HALF, 'half of a surrogate pair'],
       [{ type: 'map', values: 'int' }, { [HALF]: 1 }, 'half of a surrogate pair'],

@@ -160,16 +160,6 @@ describe('avro', () => {
     await expect(send(name, avro(schema), { ...readable, price: 2 ** 50 + 0.75 })).rejects.toThrow('may have been rounded');
   });
 
-  test("still converts with avsc if it is given avsc's options", async () => {
-    const name = await newTopic();
-    const schema = order({ name: 'id', type: ['null', 'string'] });
-    const wrapped = avro(schema, { avsc: { wrapUnions: true } });
-    await send(name, wrapped, { id: { string: 'a' } });
-    expect([await values(name, wrapped), await values(name, avro(schema))]).toEqual([[{ id: { string: 'a' } }], [{ id: 'a' }]]);
-    await expect(send(name, wrapped, { id: null, di: 1 })).rejects.toThrow('shop.Order has no field di (its fields are id)');
-    expect(() => avro(schema, { avsc: {}, form: 'readable' })).toThrow('left out if options.avsc is given');
-  });
-
   test('explains invalid arguments', () => {
     expect(() => avro('{')).toThrow(expect.objectContaining({ code: 'INVALID_SCHEMA' }));
     expect(() => avro(v1, { autoRegisterSchemas: false } as never)).toThrow("no field 'autoRegisterSchemas'");
@@ -359,13 +349,6 @@ describe('sending', () => {
     await expect(aborted).rejects.toBeInstanceOf(IncompatibleSchemaError);
     expect(await cluster.records(name)).toHaveLength(1);
   });
-
-  test('the error says that an older broker has no schema registry', async () => {
-    await using old = await withOutage('UNSUPPORTED_VERSION');
-    const refusal = { code: 'UNSUPPORTED_VERSION', message: expect.stringContaining('without a schema registry') };
-    await expect(old.client.admin.schemas.subjects()).rejects.toMatchObject(refusal);
-    await expect(old.client.producer().send(typed(await newTopic(), avro(v1)), { value: { id: 'a' } })).rejects.toMatchObject(refusal);
-  });
 });
 
 describe('reading', () => {
@@ -391,7 +374,8 @@ describe('reading', () => {
     await cluster.records(side.name, { count: 3 });
     stop.abort();
     await done;
-    expect(await values(side.name, avro(v1))).toEqual([{ id: 'a' }, { id: 'b' }, { id: 'c' }]);
+    // The records have no keys, so the first two finish in any order.
+    expect(new Set(await values(side.name, avro(v1)))).toEqual(new Set([{ id: 'a' }, { id: 'b' }, { id: 'c' }]));
     expect([handled, away.registry.calls, await cluster.records(deadLetter)]).toEqual([3, calls, []]);
   });
 

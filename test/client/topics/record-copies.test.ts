@@ -4,10 +4,10 @@ import { expect, it } from 'vitest';
 import { BatchDecoder } from '../../../src/client/consumer/batch-decoder.ts';
 import { defineTopic, headerText, json, RecordTypeError, string } from '../../../src/client/index.ts';
 import { DecodedRecord } from '../../../src/client/topics/decoded-record.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { readBatchHeader } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 

@@ -142,7 +142,7 @@ test("a subscription's records are done with their transaction, in any order, an
   await Promise.all([copy(c), copy(a)]);
   const { offsets } = await client.admin.groups.describe('copy');
   expect(offsets).toMatchObject([{ offset: 1, acknowledged: [{ first: 2, last: 2 }] }]);
-  expect(subscription.partitions).toMatchObject([{ inHand: 2 }]);
+  expect(subscription.partitions).toMatchObject([{ unacknowledged: 2 }]);
   await subscription.close();
   await expect(copy(d)).rejects.toMatchObject({ code: 'STALE_MEMBER_EPOCH' });
   await using again = client.subscribe('in', options);

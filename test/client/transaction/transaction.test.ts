@@ -1,4 +1,5 @@
 /** Tests the requests of `producer.transaction`, and how it handles the responses. The test acts as the brokers. */
+
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type ErrorCode, ErrorCodes, FlotillaError } from '../../../src/base/errors.ts';
 import { Client } from '../../../src/client/client.ts';
@@ -11,6 +12,7 @@ import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import type { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../../src/gen/flotilla/v1/group_pb.ts';
 import { Transactions } from '../../../src/gen/flotilla/v1/transaction_pb.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { readBatchHeader } from '../../../src/record/batch.ts';
 import { type OpenStream, ScriptedBrokers } from '../scripted-brokers.ts';
 
@@ -102,7 +104,7 @@ describe('a transaction', () => {
       publish: (event: unknown) => told.push(event),
     });
     const { environment, connect } = brokers;
-    producer = (await brokers.settle(Client.open({ environment, connect, openChannel }, { bootstrap: 'b1:9400' }))).producer({
+    producer = (await brokers.settle(Client.open({ crc32c, environment, connect, openChannel }, { bootstrap: 'b1:9400' }))).producer({
       transactionalId: 'job',
     });
     await run(one);
@@ -292,14 +294,6 @@ describe('the transactional id', () => {
       transactionalId: expect.stringMatching(/^flotilla-[0-9a-f]{32}$/),
       transactionTimeoutMs: 60_000,
     });
-  });
-
-  it('is rejected without a retry by a cluster without transactions', async () => {
-    brokers.answer(Transactions.method.findTransactionCoordinator, () =>
-      Promise.reject(new FlotillaError('UNSUPPORTED_VERSION', 'no such method')),
-    );
-    expect(await run((tx) => void one(tx))).toEqual(failure('UNSUPPORTED_VERSION', 'flotilla feature upgrade'));
-    expect(brokers.calls('FindTransactionCoordinator')).toHaveLength(1);
   });
 
   it('needs idempotence, and a timeout in whole milliseconds', async () => {

@@ -2,6 +2,9 @@
  * The whole chain: a database, its topic, views of a view, and every sink that holds tables. The oracle is the database's own answer. The
  * connectors and views have only addresses and names. A seed fixes the table, its changes and the faults, but not the processes' timing.
  *
+ * Only waits are shortened, none of which decides a result: that of Iceberg's sink between commits (ends.ts), and those of the broker
+ * between its checks for what has expired (../lake/workers.ts).
+ *
  * `CHAIN_ENDS=postgresql,redis` runs only some of the sinks.
  */
 import { describe, expect, it } from 'vitest';

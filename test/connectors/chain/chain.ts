@@ -143,7 +143,7 @@ export class Chain {
 
   async #differences({ name, end, question, topic }: Copy, answer: readonly Row[], excused = new Set<string>() as ReadonlySet<string>) {
     const { key, columns: all } = this.#source;
-    const viewed = all.filter((column) => this.#viewed.includes(column.name)).map(asInView);
+    const viewed = all.filter((column) => this.#viewed.includes(column.name)).map(end === 'redis' ? asJsonMember : (column) => column);
     const columns = { table: all, kept: viewed, totals: TOTALS_COLUMNS }[question];
     const identity = question === 'totals' ? ['region'] : key;
     try {
@@ -157,8 +157,8 @@ export class Chain {
   }
 }
 
-/** A view's topic writes JSON's null and SQL's NULL in the same way. That is the one difference which this test allows. */
-function asInView(column: Column): Column {
+/** Redis holds a view's row as one JSON document. That has `null` for both kinds of null, as the database's own JSON of the row has. */
+function asJsonMember(column: Column): Column {
   return column.form === forms.json ? { ...column, form: (value) => (value === 'null' ? null : forms.json(value)) } : column;
 }
 

@@ -114,7 +114,7 @@ const iceberg: Start = async (opened) => {
   return async () => {
     const namespace = newName();
     const tableOf = (topic: string) => `${namespace}.${topic.split('.').at(-1)?.toLowerCase()}`;
-    // By default the sink commits every five minutes.
+    // The default is a minute. The key only says how soon rows appear: a sink with a backlog commits sooner by itself.
     const common = { 'connector.class': 'iceberg-sink', ...server.config, 'iceberg.control.commit.interval-ms': '2000' };
     return {
       configOf: (topic) => ({ ...common, 'iceberg.tables': tableOf(topic) }),

@@ -31,7 +31,7 @@ export const EARLY_STOPS: readonly EarlyStop[] = [
     ['double', '-Infinity'],
     ['decimal', 'NaN'],
     ['decimal', '1.000000000000000000000000000000000E+6144'],
-  ].map(([type, value]): EarlyStop => ({ source: 'mongodb', type, value, reason: /has stopped.*cannot be read/ })),
+  ].map(([type, value]): EarlyStop => ({ source: 'mongodb', type, value, reason: /has stopped.*does not fit its columns/ })),
   // SQL has no such times.
   ...[
     ['date', 'infinity'],
@@ -59,7 +59,12 @@ const SINK_LIMITS: Readonly<Record<SourceName, readonly SinkLimit[]>> = {
     NUL_IN_TEXT,
     { values: /^decimal\(65, 30\) -9/, ends: ['mongodb'], reason: /34 digits/ },
   ],
-  mongodb: [NUL_IN_TEXT, { values: /^date \+275760/, ends: ['mysql'], reason: /Incorrect date/ }],
+  mongodb: [
+    NUL_IN_TEXT,
+    { values: /^date \+275760/, ends: ['mysql'], reason: /Incorrect date/ },
+    // A field may have numbers of any type, so a view keeps them as exact numbers. Those have at most 65 digits in MySQL.
+    { values: /^double (?:1\.79\d+e\+308|5e-324)$/, ends: ['mysql'], reason: /Out of range|does not hold the value/ },
+  ],
 };
 
 export function stopsEarly(source: SourceName, value: string): boolean {

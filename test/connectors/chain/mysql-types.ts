@@ -19,7 +19,7 @@ const EXTREMES: Readonly<Record<string, readonly string[]>> = {
   ...integers('int', 32n),
   ...integers('bigint', 64n),
   'int(5) zerofill': ['42'],
-  boolean: ['0', '1'],
+  boolean: ['0', '1', '-128'],
   'decimal(9, 2)': ['-9999999.99', '0'],
   'decimal(34, 10)': [`-${'9'.repeat(24)}.${'9'.repeat(10)}`, '0.0000000001'],
   'decimal(65, 30)': ['1.5', `-${'9'.repeat(35)}.${'9'.repeat(30)}`],

@@ -67,9 +67,7 @@ function columnTypeOf(types: SqlTypes, sql: string): ColumnType {
 
 export async function openChanging(database: Database, types: SqlTypes, random: SeededRandom): Promise<ChangingSource> {
   const isHeld = (type: string) => types.extremesOf(type).some((value) => !hasLimit(types.dialect, `${type} ${value}`));
-  // MySQL's source makes a BOOLEAN an int8, or a boolean if its table is created again. That change stops a view, which says why.
-  const keepsType = (type: string) => types.dialect !== 'mysql' || type !== 'boolean';
-  const all = types.all.filter((type) => isHeld(type) && keepsType(type)).map((type) => columnTypeOf(types, type));
+  const all = types.all.filter(isHeld).map((type) => columnTypeOf(types, type));
   const table = new Table({ ...database, types: { ...database.types, all }, setUp: '' }, random.fork());
   await database.run(table.create());
   await database.run(Array.from({ length: SNAPSHOT_ROWS }, () => table.insert()).join(''));

@@ -171,20 +171,28 @@ class ReaderProcess implements AsyncDisposable {
   }
 }
 
+const MAX_DATE_MICROS = 8.64e18;
+
 /** Returns a timestamp as the readers do. `micros` counts from 1970. */
 export function timestampText(micros: bigint): string {
   const fraction = ((micros % 1_000_000n) + 1_000_000n) % 1_000_000n;
   return `${new Date(Number((micros - fraction) / 1_000n)).toISOString().slice(0, -4)}${String(fraction).padStart(6, '0')}`;
 }
 
+/** Returns the reader of a count of days or microseconds. It keeps a count that JavaScript has no date for, such as that of `infinity`. */
+function ofCount(unitMicros: bigint, spell: (text: string) => unknown): (count: string) => unknown {
+  return (count) =>
+    Math.abs(Number(count) * Number(unitMicros)) > MAX_DATE_MICROS ? count : spell(timestampText(BigInt(count) * unitMicros));
+}
+
 const FROM_TEXT: Readonly<Record<string, (text: string) => unknown>> = {
   long: BigInt,
   double: Number,
   bytes: (hex) => Buffer.from(hex, 'hex'),
-  date: (days) => timestampText(BigInt(days) * 86_400_000_000n).split('T')[0],
-  time: (micros) => timestampText(BigInt(micros)).split('T')[1],
-  timestamp: (micros) => timestampText(BigInt(micros)),
-  timestamptz: (micros) => `${timestampText(BigInt(micros))}Z`,
+  date: ofCount(86_400_000_000n, (text) => text.split('T')[0]),
+  time: ofCount(1n, (text) => text.split('T')[1]),
+  timestamp: ofCount(1n, (text) => text),
+  timestamptz: ofCount(1n, (text) => `${text}Z`),
 };
 
 function untagged(value: unknown): unknown {

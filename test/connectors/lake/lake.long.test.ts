@@ -7,9 +7,8 @@ import { openReaders } from '../iceberg/readers.ts';
 import { startIceberg } from '../iceberg/server.ts';
 import { withServer } from '../with-server.ts';
 import { openMysql, openPostgresql } from './databases.ts';
-import { Pipeline } from './pipeline.ts';
+import { Pipeline, SESSION_MS } from './pipeline.ts';
 import { ALTERATIONS, MIGRATIONS, UNLOGGED } from './table.ts';
-import { SESSION_MS } from './workers.ts';
 
 const MAX_SHOWN = 12;
 

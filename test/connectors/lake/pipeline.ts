@@ -20,6 +20,7 @@ export interface Lake {
 
 type Config = Readonly<Record<string, string>>;
 
+export const SESSION_MS = 3_000;
 const PARTITIONS = 3;
 const SNAPSHOT_ROWS = 200;
 const TRANSACTIONS = 20;
@@ -55,7 +56,7 @@ export class Pipeline {
   }
 
   static async start(opened: AsyncDisposableStack, database: Database, lake: Lake, seed: number, source: Config = {}): Promise<Pipeline> {
-    const pipeline = new Pipeline(seed, database, lake, await Workers.start(opened));
+    const pipeline = new Pipeline(seed, database, lake, await Workers.start(opened, 2, [`session.timeout.ms=${SESSION_MS}`]));
     const { table, workers } = pipeline;
     await database.run(table.create());
     await database.run(`BEGIN; ${Array.from({ length: SNAPSHOT_ROWS }, () => table.insert()).join('')} COMMIT;`);

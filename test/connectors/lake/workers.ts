@@ -6,19 +6,22 @@ import { DevCluster } from '../../dev-cluster.ts';
 import { freePorts, TemporaryDirectory } from '../../processes.ts';
 import { create, Running, type Status, statusOf } from '../../worker/processes.ts';
 
-export const SESSION_MS = 3_000;
 const WITHIN_MS = 180_000;
 const POLL_MS = 1_000;
 const KEPT_LOG_CHARACTERS = 3_000;
-/** These only make the broker notice sooner what has expired. */
-const CHECK_INTERVALS = ['log.retention.check.interval.ms', 'offsets.retention.check.interval.ms'].map((key) => `--set=${key}=1000`);
+/** The broker's checks for records and offsets that have expired. These keys say only how often it looks, and not what it drops. */
+const CHECK_INTERVALS = ['log.retention.check.interval.ms', 'offsets.retention.check.interval.ms', 'log.cleaner.backoff.ms'];
+const CHECK_INTERVAL_MS = 1_000;
 
-/** Returns the option with which Node moves a new process's clock ahead by the days in a file. */
+/**
+ * Returns the option with which Node moves Flotilla's clock in a new process ahead by the days in a file. Libraries keep the real time,
+ * because S3 refuses a signature from the future.
+ */
 function clockOption(file: string): string {
   const module = `import { readFileSync } from 'node:fs';
+    import { nodeEnvironment } from ${JSON.stringify(import.meta.resolve('../../../src/platform/environment.ts'))};
     const aheadMs = 86400000 * Number(readFileSync(${JSON.stringify(file)}, 'utf8'));
-    const { now } = Date;
-    Date.now = () => now() + aheadMs;`;
+    nodeEnvironment.wallMs = () => Date.now() + aheadMs;`;
   return `--import=data:text/javascript,${encodeURIComponent(module)}`;
 }
 
@@ -31,22 +34,26 @@ export class Workers implements AsyncDisposable {
 
   readonly #cluster: DevCluster;
   readonly #daysFile: string;
+  readonly #settings: readonly string[];
   #daysAhead = 0;
 
-  private constructor(cluster: DevCluster, client: Client, daysFile: string) {
+  private constructor(cluster: DevCluster, client: Client, daysFile: string, settings: readonly string[]) {
     this.client = client;
     this.bootstrap = cluster.bootstrap;
     this.#cluster = cluster;
     this.#daysFile = daysFile;
+    this.#settings = settings;
   }
 
-  static async start(opened: AsyncDisposableStack, count = 2): Promise<Workers> {
+  /** @param settings the workers' own, as `key=value`. */
+  static async start(opened: AsyncDisposableStack, count: number, settings: readonly string[] = []): Promise<Workers> {
     const daysFile = opened.use(new TemporaryDirectory()).join('days');
     writeFileSync(daysFile, '0');
     const env = { NODE_OPTIONS: clockOption(daysFile) };
-    const cluster = opened.use(await DevCluster.start({ brokers: 1, quiet: true, args: CHECK_INTERVALS, env }));
+    const args = CHECK_INTERVALS.map((key) => `--set=${key}=${CHECK_INTERVAL_MS}`);
+    const cluster = opened.use(await DevCluster.start({ brokers: 1, quiet: true, args, env }));
     const client = opened.use(await connect({ bootstrap: cluster.bootstrap }));
-    const workers = opened.use(new Workers(cluster, client, daysFile));
+    const workers = opened.use(new Workers(cluster, client, daysFile, settings));
     const port = await freePorts(count);
     await Promise.all(Array.from({ length: count }, (_, at) => workers.#launch(`127.0.0.1:${port + at}`)));
     return workers;
@@ -67,16 +74,13 @@ export class Workers implements AsyncDisposable {
     await this.client.admin.listTopics();
   }
 
-  /**
-   * Kills all processes, and starts the workers only after a broker with a later clock has dropped what has expired. Their own clocks stay
-   * right, because the other systems refuse requests from the future.
-   */
+  /** Kills all processes, and starts them with later clocks. The broker gets time to drop what has expired before the workers start. */
   async skipDays(days: number): Promise<void> {
     await this[Symbol.asyncDispose]();
     this.#daysAhead += days;
     writeFileSync(this.#daysFile, String(this.#daysAhead));
     await this.killBroker();
-    await sleep(2 * SESSION_MS);
+    await sleep(6 * CHECK_INTERVAL_MS);
     await Promise.all(Array.from(this.#processes.keys(), (address) => this.#launch(address)));
   }
 
@@ -127,8 +131,9 @@ export class Workers implements AsyncDisposable {
   }
 
   async #launch(address: string): Promise<void> {
-    const settings = [`listeners=http://${address}`, `session.timeout.ms=${SESSION_MS}`].map((setting) => `--set=${setting}`);
-    const worker = new Running(['worker', `--bootstrap=${this.bootstrap}`, ...settings], { env: { AWS_EC2_METADATA_DISABLED: 'true' } });
+    const settings = [`listeners=http://${address}`, ...this.#settings].map((setting) => `--set=${setting}`);
+    const env = { AWS_EC2_METADATA_DISABLED: 'true', NODE_OPTIONS: clockOption(this.#daysFile) };
+    const worker = new Running(['worker', `--bootstrap=${this.bootstrap}`, ...settings], { env });
     this.#processes.set(address, worker);
     await worker.ready();
   }

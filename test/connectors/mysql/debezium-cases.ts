@@ -9,7 +9,7 @@ const BYTES = [`x'00ff80'`, `''`, `x'6100'`];
 const geometry = (text: string) => [`ST_GeomFromText('${text}')`];
 
 const SHARED: Values = {
-  boolean: ['true', 'false'],
+  'tinyint(2)': ['true', 'false'],
   'tinyint(1)': ['1', '0', '5'],
   tinyint: ['-128', '127'],
   'tinyint unsigned': ['0', '255'],
@@ -88,7 +88,7 @@ const EXTREMES: Values = {
 };
 
 const DEFAULTS = [
-  ...['int DEFAULT -5', `int NOT NULL DEFAULT '7'`, 'bigint unsigned DEFAULT 9', 'boolean DEFAULT true', 'tinyint(1) NOT NULL DEFAULT 0'],
+  ...['int DEFAULT -5', `int NOT NULL DEFAULT '7'`, 'bigint unsigned DEFAULT 9', 'tinyint DEFAULT 1', 'tinyint(1) NOT NULL DEFAULT 0'],
   ...['decimal(6,2) DEFAULT 1.5', 'double DEFAULT 1e3', 'float DEFAULT 1.5', `bit DEFAULT b'1'`, `bit(10) DEFAULT b'101'`],
   ...[`varchar(9) DEFAULT 'a b'`, `char(3) NOT NULL DEFAULT ''`, `varbinary(4) DEFAULT 'ab'`, 'varchar(3) DEFAULT NULL'],
   ...[`enum('a','b') DEFAULT 'b'`, `set('a','b') DEFAULT 'a,b'`, `date DEFAULT '2020-01-02'`, `time DEFAULT '01:02:03'`],

@@ -23,9 +23,8 @@ const INTENDED = [
   // It rounds a REAL to 32 bits, and garbles a UUID of MariaDB that ends with a zero byte.
   /_later\/.*\/real_c\/type: ours "double", Debezium's "float"$/,
   /\/uuid_c: ours "123e4567-e89b-12d3-a456-426614174000", Debezium's "00123e45-/,
-  // We describe FLOAT(30) as the DOUBLE that it is, and TRUE as 1.
+  // We describe FLOAT(30) as the DOUBLE that it is.
   /^mode\d\/.*\/columns\/19\/(jdbcType: ours 8,|type\w+: ours "DOUBLE"|length: ours null, Debezium's 30)/,
-  /^mode\d\/.*\/defaultValueExpression: ours "1", Debezium's "true"$/,
   // For most statements on an index it names no table, and it drops the first word of one.
   /^mode\d\/.*\/source\/table: ours "(pairs|keyless)", Debezium's ""$/,
   /^mode\d\/.*\/tableChanges\/0: ours \{"type":"ALTER".*Debezium's undefined$/,

@@ -125,7 +125,10 @@ describe('planted differences', () => {
     // Another sink appends the row 4 a second time.
     await query('CREATE TABLE again LIKE orders; INSERT INTO again SELECT * FROM orders WHERE id = 4');
     const unwrap = { transforms: 'row', 'transforms.row.type': 'io.debezium.transforms.ExtractNewRecordState' };
-    await configure('twice', icebergSink(`shop.${name}.again`, 'lake.orders', unwrap));
+    await configure(
+      'twice',
+      icebergSink(`shop.${name}.again`, 'lake.orders', { ...unwrap, 'iceberg.tables.upsert-mode-enabled': 'false' }),
+    );
     await expect.poll(async () => (await run('offsets', 'twice', '--json')).out, { timeout: 60_000 }).toMatch(/"kafka_offset": ?[1-9]/);
     await query(`SET sql_log_bin = 0; INSERT INTO orders VALUES (0, 0, ''); DELETE FROM orders WHERE id = 2;
       UPDATE orders SET total = total + 0.01 WHERE id = 3; SET sql_log_bin = 1`);
@@ -244,7 +247,8 @@ describe('values', () => {
     const lossy = {
       'decimal.handling.mode': 'double',
       'time.precision.mode': 'connect',
-      'value.converter.replace.null.with.default': 'true',
+      'bigint.unsigned.handling.mode': 'long',
+      'event.converting.failure.handling.mode': 'warn',
     };
     await configure('lossy', mysqlSource('lossy', name, lossy));
     await configure('lossy-pg', {
@@ -259,10 +263,7 @@ describe('values', () => {
       'transforms.row.add.fields': 'op,table,source.ts_ms,pos',
     });
     const report = await verify('lossy', `${name}.t`, 'lossy-pg');
-    expect([linesOf(report), report.other_columns]).toEqual([
-      ['different 2: big,exact,d,local,unset'],
-      ['__op', '__source_ts_ms', '__pos'],
-    ]);
+    expect([linesOf(report), report.other_columns]).toEqual([['different 2: big,exact,d,local'], ['__op', '__source_ts_ms', '__pos']]);
   });
 });
 

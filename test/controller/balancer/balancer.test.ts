@@ -2,18 +2,14 @@
 import { expect, test } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import { Balancer, REPORT_WAIT_MS } from '../../../src/controller/balancer/balancer.ts';
-import { FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { ManualEnvironment, neverAborted } from '../../rsm/fakes.ts';
 import { GB, Model, times } from './model.ts';
 
 const SETTLE_MS = 30_000;
 
 /** Three brokers hold twelve partitions, and a fourth has just joined. */
-function afterJoin(level = FEATURE_LEVEL) {
-  const model = new Model(
-    times(3, () => ({ capacity: 100 * GB })),
-    level,
-  );
+function afterJoin() {
+  const model = new Model(times(3, () => ({ capacity: 100 * GB })));
   model.create('orders', 3, Array(12).fill(GB));
   model.join({ capacity: 100 * GB });
   model.report();
@@ -60,14 +56,14 @@ test('after each restart, it waits for the brokers to settle and for the replica
   expect([moving(), balancer.report(model.image).state]).toEqual([8, 'moving']);
 });
 
-test('a cluster that was upgraded only repairs, until its mode is set', async () => {
-  const { model, balancer, settings, run, moving } = afterJoin(16);
-  model.apply([{ type: 'featureLevel', level: FEATURE_LEVEL }]);
+test('in the mode repair it does not even out the brokers, until the mode is unset', async () => {
+  const { model, balancer, settings, run, moving } = afterJoin();
+  settings.balancerMode = 'repair';
   await run(2 * SETTLE_MS);
   expect(moving()).toBe(0);
-  expect(balancer.report(model.image)).toMatchObject({ mode: 'repair', isDefaultMode: true, state: 'balanced' });
-  settings.balancerMode = 'full';
-  expect(balancer.report(model.image)).toMatchObject({ mode: 'full', isDefaultMode: false, state: 'waiting' });
+  expect(balancer.report(model.image)).toMatchObject({ mode: 'repair', isDefaultMode: false, state: 'balanced' });
+  settings.balancerMode = undefined;
+  expect(balancer.report(model.image)).toMatchObject({ mode: 'full', isDefaultMode: true, state: 'waiting' });
   await run(1000);
   expect(moving()).toBe(8);
 });

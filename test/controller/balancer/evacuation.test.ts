@@ -9,7 +9,7 @@ import { isHealthy } from '../../../src/controller/replica-health.ts';
 import { type BrokerState, namedReplicas, type PartitionImage } from '../../../src/metadata/image.ts';
 import { brokerRecord, replica } from '../../metadata/arbitrary.ts';
 import { refusalOf } from '../../refusal.ts';
-import { Quorum, topic, topicId } from '../quorum.ts';
+import { Quorum, targetsIn, topic, topicId } from '../quorum.ts';
 import { repairs } from './review.ts';
 
 const id = (brokerId: number) => brokerId as BrokerId;
@@ -33,7 +33,7 @@ class Fleet extends Quorum {
   evacuate() {
     const { records, stuck } = repairs(this.image, (brokerId) => this.gone.has(brokerId));
     this.apply(records);
-    return { moved: records.length, stuck };
+    return { moved: targetsIn(records).length, stuck };
   }
 
   remove(): number[] {
@@ -164,10 +164,9 @@ describe('decommissioning', () => {
     expect(refusalOf(() => halved.change(1, 'decommissioning', { force: true }))).toMatch(/^INVALID_REQUEST.*flotilla controller remove 1/);
   });
 
-  test('limits concurrent moves of replicated partitions too, and moves nothing below the feature level', () => {
+  test('limits concurrent moves of replicated partitions too', () => {
     const fleet = new Fleet(Array.from({ length: REPAIRS_AT_A_TIME + 5 }, () => [0, 1, 2]));
     fleet.change(1, 'decommissioning');
-    expect(repairs({ ...fleet.image, featureLevel: 1 })).toEqual({ records: [], stuck: 0 });
     expect([fleet.evacuate().moved, fleet.evacuate().moved]).toEqual([REPAIRS_AT_A_TIME, 0]);
   });
 

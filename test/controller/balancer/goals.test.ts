@@ -258,18 +258,6 @@ describe("an operator's placement", () => {
     expect(model.brokersOf(`orders/${second.partition}`)).toEqual(second.replicas);
   });
 
-  test('survives an upgrade: nothing moves below level 17, and what is poorly spread then is pinned', () => {
-    const model = new Model(inRacks('aabc'), 16);
-    model.create('orders', 3, [GB, GB]);
-    place(model, 'orders', 0, [1, 2, 3]);
-    model.finish();
-    expect(model.converge()).toMatchObject({ state: 'waiting', waitingFor: 'feature level 17' });
-    operate(model, { type: 'raiseFeatureLevel', level: 17 });
-    model.converge();
-    expect(model.partitions.map(({ image }) => image.pinned)).toEqual([true, undefined]);
-    expect(model.brokersOf('orders/0')).toEqual([1, 2, 3]);
-  });
-
   test('is refused if it would fill a disk, counting the moves in progress', () => {
     const model = new Model(disks(100, 100, 50));
     operate(model, { type: 'placeTopic', topicId: uuid(0x777), name: 'logs', configs: {}, partitions: [[1], [2]] });

@@ -39,9 +39,9 @@ export class Model {
   copiedBytes = 0;
   #isEvening = false;
 
-  constructor(brokers: readonly ModelBroker[], level = FEATURE_LEVEL) {
+  constructor(brokers: readonly ModelBroker[]) {
     this.apply([
-      { type: 'featureLevel', level },
+      { type: 'featureLevel', level: FEATURE_LEVEL },
       { type: 'clusterFormed', clusterId: uuid(1), nextReplicaId: 4 },
     ]);
     for (const broker of brokers) this.join(broker);

@@ -1,9 +1,13 @@
+import { crc32 } from 'node:zlib';
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
+import { commitOffsets } from '../../../src/coordinator/group/offsets/offsets.ts';
+import { noGroups } from '../../../src/coordinator/group/state/apply.ts';
 import type { MemberDetails } from '../../../src/coordinator/group/state/image.ts';
 import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
-import { MAX_DECISION_BYTES } from '../../../src/coordinator/group/state/records.ts';
-import { KAFKA_PARITY_LEVEL } from '../../../src/metadata/feature-levels.ts';
+import { groupCodec, MAX_DECISION_BYTES } from '../../../src/coordinator/group/state/records.ts';
+import { EntryKind } from '../../../src/raft/core/entry.ts';
+import { encodeRecords } from '../../../src/rsm/codec.ts';
 import { outcome, settled } from '../../rsm/fakes.ts';
 import { Stream, World } from './coordinator-world.ts';
 import { details, subscription, Topics } from './fixtures.ts';
@@ -518,14 +522,14 @@ describe('offsets', () => {
   });
 });
 
-test('offsets that were committed below feature level 9 can be read as soon as the level is raised', async () => {
-  const world = new World();
-  world.topics = new Topics(KAFKA_PARITY_LEVEL - 1);
+test('offsets that an earlier release committed without the offsets log can be read from the next coordinator', async () => {
+  const world = await World.start();
+  const offset = { offset: 5, leaderEpoch: -1, metadata: '', acknowledged: [], rewind: true };
+  const offsets = new Map([[partitionKey(world.topics.create(1, 1), 0), offset]]);
+  const { records } = commitOffsets(noGroups, { groupId: 'g', memberId: '', memberEpoch: 0, offsets }, 1);
+  const payload = encodeRecords(groupCodec, records);
+  world.replica.propose({ kind: EntryKind.batch, payload, recordCount: 0, payloadChecksum: crc32(payload) });
   await world.takeOver();
-  await world.commit([partitionKey(world.topics.create(1, 1), 0)]);
-  expect(world.coordinator.records.endOffset).toBe(0);
-  world.topics.raise(KAFKA_PARITY_LEVEL);
-  await world.environment.advance(0);
   const read = Array.from(world.coordinator.records.from(0), ({ encode }) => decoded(encode()));
   expect(read).toMatchObject([{ key: 'g topic-1 0', value: { offset: 5 } }]);
 });

@@ -1,6 +1,5 @@
 import type { TopicId } from '../../../src/base/ids.ts';
 import type { MemberDetails, Subscription } from '../../../src/coordinator/group/state/image.ts';
-import { KAFKA_PARITY_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { metadataMachine } from '../../../src/metadata/machine.ts';
 import type { MetadataRecord } from '../../../src/metadata/records.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
@@ -10,8 +9,8 @@ import { formed, topicRecord } from '../../metadata/arbitrary.ts';
 export class Topics {
   readonly store = new MetadataStore();
 
-  constructor(level = KAFKA_PARITY_LEVEL) {
-    this.#apply(...formed.map((record) => (record.type === 'featureLevel' ? { ...record, level } : record)));
+  constructor() {
+    this.#apply(...formed);
   }
 
   /** Creates `topic-N` with the given number of partitions. */
@@ -42,10 +41,6 @@ export class Topics {
 
   configure(topicId: TopicId): void {
     this.#apply({ type: 'topicConfig', topicId, key: 'retention.ms', value: '1' });
-  }
-
-  raise(level: number): void {
-    this.#apply({ type: 'featureLevel', level });
   }
 
   #apply(...records: MetadataRecord[]): void {

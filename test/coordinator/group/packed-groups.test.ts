@@ -18,11 +18,11 @@ const shareGroup: GroupRecord = { type: 'shareGroup', groupId: 'queue', epoch: 0
 const shareIdle: GroupRecord = { type: 'shareIdle', groupId: 'queue', idleSince: new Map([['jobs', 1]]) };
 
 test.each([
-  [1, []],
-  [4, [offsetsLog]],
-  [8, [offsetsLog, shareGroup, shareIdle]],
-])('packed and unpacked images have the same groups, log and snapshot in format %i', (format, first) => {
-  const random = new SeededRandom(format);
+  ['only offsets', 1, []],
+  ['a log of offsets', 4, [offsetsLog]],
+  ['an idle share group', 8, [offsetsLog, shareGroup, shareIdle]],
+])('packed and unpacked images with %s have the same groups, log and snapshot', (_, seed, first) => {
+  const random = new SeededRandom(seed);
   let plain = applyGroupRecords(noGroups, first).state;
   let packed = plain;
   const readers = [() => plain, () => packed].map((state) => new OffsetsLogReader(() => ({ state: state(), active: true })));
@@ -44,7 +44,6 @@ test.each([
     expect(read).toEqual(expected);
     if (step === 1_000) packed = decodeGroups(encodeGroups(packed));
   }
-  expect(encodeGroups(packed)[0]).toBe(format);
   expect([...packed.groups.loose()].length).toBeLessThan(packed.groups.size / 2);
   expect([...packed.groups.keys()].sort()).toEqual([...plain.groups.keys()].sort());
   const expired = [plain, packed].map((image) => new Set(expireOffsets(image, 2_000, 500)));

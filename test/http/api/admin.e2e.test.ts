@@ -56,7 +56,7 @@ describe('topics', () => {
     expect(await api.call('POST', '/api/topics', { name: 'Ships' })).toMatchObject({ status: 201, body: { name: 'Ships' } });
     await expect(api.post('/api/topics', { name: 'Ships' })).rejects.toMatchObject(refused(409, 'TOPIC_ALREADY_EXISTS'));
     await api.post('/api/topics', { name: 'Ships', ifNotExists: true });
-    await api.post('/api/topics/Ships/grow', { partitions: 9, validateOnly: true });
+    await api.post('/api/topics/Ships/partitions', { partitions: 9, validateOnly: true });
     await api.post('/api/topics/Ships/partitions', { partitions: 2 });
     await api.post('/api/topics/Ships/replication-factor', { replicas: 1 });
     expect((await api.get<TopicDescription>('/api/topics/Ships')).partitions).toMatchObject([{ leader: 1, inSync: [1] }, { partition: 1 }]);

@@ -57,7 +57,7 @@ test('a user without rights changes nothing and reads nothing', async () => {
     ['POST', '/api/topics', { name: 'mine' }],
     ['POST', '/api/definitions', { topics: [{ name: 'mine' }] }],
     ['POST', '/api/topics/orders/partitions', { partitions: 2 }],
-    ['POST', '/api/topics/orders/grow', { partitions: 2 }],
+    ['POST', '/api/topics/orders/partitions', { partitions: 2 }],
     ['POST', '/api/topics/orders/replication-factor', { replicas: 2 }],
     ['POST', '/api/topics/orders/delete-records', { before: 'end' }],
     ['PATCH', '/api/topics/orders/configs', { set: { 'retention.ms': 1 } }],

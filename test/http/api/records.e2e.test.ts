@@ -250,7 +250,7 @@ describe('search', () => {
   test('a topic that another client has grown, or created again, is seen as it is now', async () => {
     const topic = await rig.topic();
     await topic.send({ value: 'a' });
-    await rig.client.admin.growTopic(topic.name, 2);
+    await rig.client.admin.createPartitions(topic.name, 2);
     await topic.send({ value: 'b', partition: 1 });
     await rig.client.admin.deleteTopic(topic.name);
     await rig.client.admin.createTopic({ name: topic.name, partitions: 3 });

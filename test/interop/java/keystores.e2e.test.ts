@@ -44,6 +44,7 @@ test.each([
   ['', 'pässword'],
   ['', ''],
   ['-certpbe NONE -keypbe NONE', PASSWORD],
+  ['-legacy -descert', PASSWORD],
   ['-certpbe AES-128-CBC -keypbe PBE-SHA1-3DES', PASSWORD],
 ])("openssl's PKCS12 with %j and the password %j is read", async (options, password) => {
   exported('a.p12', options, password);
@@ -54,8 +55,8 @@ test('a wrong password is reported', async () => {
   await expect(open(keystore('good.p12', 'other'))).rejects.toThrow(/password of .* is wrong/);
 });
 
-test.each(['-legacy', '-legacy -descert'])('PKCS12 with %s is converted as the error says', async (options) => {
-  exported('old.p12', options);
+test('PKCS12 with RC2 is converted as the error says', async () => {
+  exported('old.p12', '-legacy');
   await followAdvice(keystore('old.p12'));
   expect(await subjectsOf(keystore('keystore.pem'))).toEqual(WHOLE);
 });

@@ -6,7 +6,6 @@ import { rm, writeFile } from 'node:fs/promises';
 import { delimiter, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFailed, test } from 'vitest';
 import { type Client, connect } from '../../../src/client/index.ts';
-import { lz4Compression } from '../../../src/platform/compression/lz4.ts';
 import { TemporaryDirectory } from '../../processes.ts';
 import { Runbook } from '../../runbooks/runbook.ts';
 import { brokers, endCluster, kill, lastLogLines, start, startCluster } from '../cluster.ts';
@@ -34,7 +33,7 @@ beforeAll(async () => {
   runbook.use({ bootstrap: brokers().join(','), names: { 'kafka-1:9092': kafka.bootstrap } });
   await using shell = await Shell.open(() => kafka.bootstrap.split(','));
   for (const topic of ['orders', 'counts', 'copies']) await shell.run('TopicCommand', ['--create', '--topic', topic, '--partitions', '3']);
-  client = opened.use(await connect({ bootstrap: brokers(), codecs: [lz4Compression] }));
+  client = opened.use(await connect({ bootstrap: brokers() }));
 }, 600_000);
 afterAll(() => opened.disposeAsync());
 

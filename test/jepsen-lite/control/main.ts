@@ -1,5 +1,5 @@
 /**
- * `npx node test/jepsen-lite/control/main.ts [--workload log|txn|process] [--nemesis kill-all|power-cut] [--isolation I]
+ * `node test/jepsen-lite/control/main.ts [--workload log|txn|process] [--nemesis kill-all|power-cut] [--isolation I]
  * [--seconds N] [--seed N] [--history DIR]`
  *
  * Runs a jepsen-lite workload and its checker against Apache Kafka, while all brokers are repeatedly killed at once or lose power. A power
@@ -56,7 +56,7 @@ const { nemesis } = values;
 if (nemesis !== 'kill-all' && nemesis !== 'power-cut') throw new Error(`there is no nemesis ${nemesis}: kill-all, power-cut`);
 if (!(values.workload in LOADS)) throw new Error(`there is no workload ${values.workload}: ${Object.keys(LOADS).join(', ')}`);
 const isolation = isolationOf(values.isolation);
-const command = `npx node test/jepsen-lite/control/main.ts --workload ${values.workload} --nemesis ${nemesis} --seconds ${values.seconds} --seed ${values.seed}${isolation === 'read_committed' ? '' : ` --isolation ${isolation}`}`;
+const command = `node test/jepsen-lite/control/main.ts --workload ${values.workload} --nemesis ${nemesis} --seconds ${values.seconds} --seed ${values.seed}${isolation === 'read_committed' ? '' : ` --isolation ${isolation}`}`;
 console.log(command);
 const started = performance.now();
 const say = (text: string) => console.log(`${((performance.now() - started) / 1000).toFixed(1).padStart(6)} s  ${text}`);

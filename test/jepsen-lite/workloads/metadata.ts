@@ -5,7 +5,6 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { create } from '@bufbuild/protobuf';
-import { hex } from '../../../src/base/bytes.ts';
 import { messageOf } from '../../../src/base/errors.ts';
 import { type Client, connect, type ErrorCode, FlotillaError } from '../../../src/client/index.ts';
 import { Admin, MetadataRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
@@ -186,7 +185,7 @@ async function topicsOf(address: string, login: ClientLogin | undefined): Promis
     return topics
       .map(({ name, topicId, partitions, configs }) => {
         const setting = configs.find(({ key }) => key === SETTING)?.value;
-        return `${name} ${hex(topicId)} ${partitions.length} ${setting}`;
+        return `${name} ${topicId.toHex()} ${partitions.length} ${setting}`;
       })
       .sort();
   } finally {

@@ -5,6 +5,7 @@ import { fetch } from '../../../src/kafka/api/fetch.ts';
 import { linkCall } from '../../../src/kafka/api/link-call.ts';
 import { listOffsets } from '../../../src/kafka/api/list-offsets.ts';
 import { metadata } from '../../../src/kafka/api/metadata.ts';
+import { MIN_FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { failure, KAFKA_2_1, MockBroker, NEVER, TOPIC_ID } from './mock-broker.ts';
 
 const ORDERS = [0, 1].map((partition) => ({ topic: 'orders', topicId: TOPIC_ID, partition, leaderEpoch: 5 }));
@@ -52,23 +53,19 @@ describe('versions', () => {
     expect(mock.openConnections).toBe(0);
   });
 
-  test('a Flotilla answers calls once its level has risen, on the same connection', async () => {
+  test('a Flotilla that is more than one release behind is refused until it is upgraded', async () => {
     const mock = new MockBroker();
-    mock.flotillaLevel = 15;
+    mock.flotillaLevel = MIN_FEATURE_LEVEL - 1;
     mock.on(linkCall, ({ call }) => ({ errorCode: 0, errorMessage: null, answer: call.toReversed() }));
-    const source = await mock.open();
-    const call = () => mock.settle(source.call(1, Uint8Array.of(1, 2), NEVER));
-    expect((await mock.settle(source.metadata(NEVER))).isFlotilla).toBe(false);
-    await expect(call()).rejects.toMatchObject(failure(/finish its upgrade/));
-    mock.flotillaLevel = 16;
-    expect((await mock.settle(source.metadata(NEVER))).isFlotilla).toBe(true);
+    const call = async () => mock.settle((await mock.open()).call(undefined, Uint8Array.of(1, 2), NEVER));
+    await expect(call()).rejects.toMatchObject(failure(/a link needs level \d+\. Upgrade it/));
+    mock.flotillaLevel = MIN_FEATURE_LEVEL;
     expect([...(await call())]).toEqual([2, 1]);
-    expect(mock.openConnections).toBe(1);
   });
 
   test("a Flotilla behind a proxy that hides its topics' ids counts as Kafka", async () => {
     const mock = new MockBroker();
-    mock.flotillaLevel = 16;
+    mock.flotillaLevel = MIN_FEATURE_LEVEL;
     mock.highest = new Map([...mock.highest, [metadata.key, 8]]);
     expect(await metadataOf(mock)).toMatchObject({ isFlotilla: false });
   });
@@ -173,7 +170,7 @@ describe('time', () => {
     [1 << 10, false],
   ])('a response that comes in pieces of %i bytes each second gets through: %s', async (size, arrives) => {
     const mock = new MockBroker();
-    mock.flotillaLevel = 16;
+    mock.flotillaLevel = MIN_FEATURE_LEVEL;
     mock.on(linkCall, () => ({ errorCode: 0, errorMessage: null, answer: new Uint8Array(1 << 20) }));
     mock.delayMs = 1_000;
     mock.tamper = (bytes) => Array.from({ length: Math.ceil(bytes.length / size) }, (_, at) => bytes.subarray(at * size, (at + 1) * size));

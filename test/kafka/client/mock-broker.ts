@@ -52,7 +52,8 @@ export class MockBroker {
     this.on(apiVersions, () => ({
       errorCode: 0,
       apiKeys: Array.from(this.highest, ([apiKey, maxVersion]) => ({ apiKey, minVersion: 0, maxVersion })),
-      finalizedFeatures: this.flotillaLevel ? [{ name: 'flotilla.version', minVersionLevel: 1, maxVersionLevel: this.flotillaLevel }] : [],
+      finalizedFeatures:
+        this.flotillaLevel !== undefined ? [{ name: 'flotilla.version', minVersionLevel: 1, maxVersionLevel: this.flotillaLevel }] : [],
     }));
     const partitions = [1, 0].map((at) => ({
       errorCode: 0,

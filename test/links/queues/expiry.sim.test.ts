@@ -1,7 +1,6 @@
 /** Queues that expire at a link's source, and the queues of mirrors, which have no workers. */
 import { expect, test } from 'vitest';
 import { portableChanges } from '../../../src/broker/links/mirrors/queues/portable.ts';
-import { BALANCER_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { changeCodec } from '../../../src/queue/changes.ts';
 import { encodeRecords } from '../../../src/rsm/codec.ts';
 import { CONFIGS, jobsOf, QUEUE, Side, startClusters } from './scene.ts';
@@ -46,26 +45,10 @@ test("a mirror's queue expires only a whole retention time after the promotion",
   expect(await groupsOf(west)).toEqual([]);
 });
 
-test('a mirror below feature level 17 stores no expired position, and gets it after its upgrade', async () => {
-  await using scene = await linked({ east: { settings } });
-  const { clusters, west } = scene;
-  const { metadata } = (await west.settle(west.world.cluster.machine(1).operations!)).broker;
-  Object.assign(metadata.image, { featureLevel: BALANCER_LEVEL - 1 });
-  await clusters.time.run(PAST_RETENTION_MS);
-  const { state } = await west.replica();
-  expect(await groupsOf(west)).toEqual([]);
-  expect(state.queues?.expired.size ?? 0).toBe(0);
-  expect(await west.findings('east')).toEqual({});
-  Object.assign(metadata.image, { featureLevel: BALANCER_LEVEL });
-  await clusters.time.run(5_000);
-  expect(state.queues?.expired.get(QUEUE.group)).toEqual({ offset: 1, partitionCount: 1 });
-});
-
-test('an expiry among the copied changes is a deletion for such a mirror, and nothing for one that may not see the group', () => {
+test('an expiry among the copied changes is hidden from a mirror that may not see the group', () => {
   const expired = { type: 'expired', groupId: 'g', offset: 5, partitionCount: 1 } as const;
-  const copied = (showsExpired: boolean, isShown: boolean) =>
-    portableChanges(encodeRecords(changeCodec, [expired]), { showsExpired, showsGroup: () => isShown, ownerOf: (owner) => owner });
-  expect(copied(true, true)).toEqual([expired]);
-  expect(copied(false, true)).toEqual([{ type: 'removed', groupId: 'g' }]);
-  expect(copied(true, false)).toEqual([]);
+  const copied = (isShown: boolean) =>
+    portableChanges(encodeRecords(changeCodec, [expired]), { showsGroup: () => isShown, ownerOf: (owner) => owner });
+  expect(copied(true)).toEqual([expired]);
+  expect(copied(false)).toEqual([]);
 });

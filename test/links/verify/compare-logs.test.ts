@@ -4,10 +4,10 @@ import { expect, test } from 'vitest';
 import { compareAll, compareSamples } from '../../../src/broker/links/verify/compare-logs.ts';
 import { LogPair } from '../../../src/broker/links/verify/log-pair.ts';
 import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { readBatchHeader, stampBatch } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { MarkerBuilder, type TransactionOutcome } from '../../../src/record/marker.ts';
 
 /** A record, or with `marker` the end of its producer's transaction. */

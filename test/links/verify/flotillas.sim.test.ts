@@ -1,16 +1,12 @@
-/** `verify` between two simulated clusters: what follows besides records, real cleaners, buckets, and brokers of an earlier release. */
-import { expect, test, vi } from 'vitest';
-import { FlotillaError } from '../../../src/base/errors.ts';
-import { Dispatcher } from '../../../src/broker/rpc/dispatcher.ts';
+/** `verify` between two simulated clusters: what follows besides records, real cleaners and buckets. */
+import { expect, test } from 'vitest';
 import type { VerifyOptions } from '../../../src/client/index.ts';
-import { LinkPeers } from '../../../src/gen/flotilla/v1/link_pb.ts';
-import { unaryHandler } from '../../../src/rpc/types.ts';
 import { aclOf } from '../../broker/access/guarded-cluster.ts';
 import { recordSchema, requestRegistry } from '../../broker/schemas/registry-requests.ts';
 import type { SimWorld } from '../../broker/sim-world.ts';
 import { TIERED, TIERING_SETTINGS, values } from '../../broker/tiers/tiered-world.ts';
 import { committedRecords } from '../chaos/logs.ts';
-import { commit, fill, guarded, kindsOf, LINK, operationsOf, QUICK, ROUND_MS, startClusters, write } from '../follow-world.ts';
+import { commit, fill, guarded, kindsOf, LINK, operationsOf, QUICK, ROUND_MS, startClusters } from '../follow-world.ts';
 
 const HOURLY = { 'metadata.max.age.ms': '1h', 'topic.config.sync.ms': '1h', 'consumer.offset.sync.ms': '1h', 'acl.sync.ms': '1h' };
 
@@ -140,27 +136,4 @@ test("schemas are compared as records, and differ if this cluster's registry has
   await clusters.link(LINK, QUICK, east, north);
   expect(await verify(west)).toMatchObject({ outcome: 'equal', partitions: [{ topic: '_schemas', state: 'equal' }] });
   expect(await verify(north)).toMatchObject({ outcome: 'different', findings: [{ kind: 'schemas-conflict' }] });
-});
-
-test('brokers that lack the call, as a mock of an earlier release, leave verify incomplete and let promote warn', async () => {
-  using added = vi.spyOn(Dispatcher.prototype, 'addUnary');
-  await using clusters = await startClusters({ west: { brokers: 3 } });
-  const { east, west } = clusters;
-  await fill(east, 'orders', 6, 2);
-  await clusters.link(LINK, QUICK);
-  await write(east, 'orders', 6, 1);
-  await east.settle(commit(east, 'billing', { 'orders/0': 1 }));
-  expect(await verify(west)).toMatchObject({ outcome: 'equal', groupOffsets: 1 });
-  const dispatchers = new Set(added.mock.contexts as Dispatcher[]);
-  expect(dispatchers.size).toBe(4);
-  const { partitions } = await west.settle(west.client.admin.describeTopic('orders'));
-  expect(new Set(partitions.map(({ leader }) => leader)).size).toBe(3);
-  for (const dispatcher of dispatchers)
-    for (const method of [LinkPeers.method.compareMirrors, LinkPeers.method.listLocalOffsets])
-      dispatcher.addUnary(unaryHandler(method, () => Promise.reject(new FlotillaError('UNSUPPORTED_VERSION', 'The mock lacks the call.'))));
-  const unverified = { kind: 'not-compared', message: expect.stringMatching(/Broker \d runs an earlier release/) };
-  expect(await verify(west)).toMatchObject({ outcome: 'incomplete', groupOffsets: undefined, findings: [unverified, unverified] });
-  const { isDone, findings } = await west.settle(west.client.admin.links.promote(LINK));
-  expect(isDone).toBe(true);
-  expect(findings).toContainEqual(expect.objectContaining({ ...unverified, severity: 'warning' }));
 });

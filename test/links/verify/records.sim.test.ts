@@ -2,8 +2,8 @@
 import { expect, test } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { VerifyOptions, VerifyReport } from '../../../src/client/index.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
-import { crc32c } from '../../../src/record/crc32c.ts';
 import { kindsOf } from '../follow-world.ts';
 import { type MockSource, TIME } from '../mock-source.ts';
 import { LINK, MockWorld } from '../mock-world.ts';

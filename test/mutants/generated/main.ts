@@ -1,4 +1,4 @@
-/** `npx node test/mutants/generated/main.ts` makes many small changes to the code, and lists those that no test notices. See USAGE. */
+/** `node test/mutants/generated/main.ts` makes many small changes to the code, and lists those that no test notices. See USAGE. */
 import { parseArgs } from 'node:util';
 import { byTests, changedFiles, changedSince, drawn, sourcesBelow, testsBelow } from './choice.ts';
 import { EarlierVerdicts } from './earlier.ts';
@@ -6,11 +6,11 @@ import { readMarks } from './equivalent.ts';
 import { MutationHunt, type Verdict } from './hunt.ts';
 import { type Mutated, type Mutation, mutated } from './mutations.ts';
 
-const USAGE = `npx node test/mutants/generated/main.ts: makes many small changes to the code with StrykerJS, and lists those that the folder's tests miss
+const USAGE = `node test/mutants/generated/main.ts: makes many small changes to the code with StrykerJS, and lists those that the folder's tests miss
 
-  npx node test/mutants/generated/main.ts src/coordinator/group      mutate a folder or files, and run the matching folder in test/
-  npx node test/mutants/generated/main.ts src/storage --sample 300   try a random sample of 300 mutations
-  npx node test/mutants/generated/main.ts --changed [REF]            mutate the files changed by the latest commits, or since REF
+  node test/mutants/generated/main.ts src/coordinator/group      mutate a folder or files, and run the matching folder in test/
+  node test/mutants/generated/main.ts src/storage --sample 300   try a random sample of 300 mutations
+  node test/mutants/generated/main.ts --changed [REF]            mutate the files changed by the latest commits, or since REF
 
   --since REF    mutate only the lines that have changed since REF
   --sample N     try at most N mutations
@@ -42,9 +42,7 @@ function parsed() {
   try {
     return parseArgs({ options: OPTIONS, allowPositionals: true });
   } catch (error) {
-    console.error(
-      `${error instanceof Error ? error.message : error}\nRun npx node test/mutants/generated/main.ts --help to see the options.`,
-    );
+    console.error(`${error instanceof Error ? error.message : error}\nRun node test/mutants/generated/main.ts --help to see the options.`);
     process.exit(2);
   }
 }

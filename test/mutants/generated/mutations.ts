@@ -1,9 +1,14 @@
 /** Uses StrykerJS to list the mutations of a source file, and to build the chosen ones into it, each behind a switch. */
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { Instrumenter } from '@stryker-mutator/instrumenter';
 import { root } from '../../../scripts/repository.ts';
+import { cached } from '../../interop/cache.ts';
+
+/** It brings 90 packages, so it is fetched at first use, and not by every `npm ci` and every installation from git. */
+const PACKAGE = '@stryker-mutator/instrumenter';
+const VERSION = '10.3.0';
 
 export interface Mutation {
   /** The name of the mutation's switch in the code. Valid only in this run. */
@@ -17,8 +22,7 @@ export interface Mutation {
   readonly replacement: string;
 }
 
-type Ignorer = Parameters<Instrumenter['instrument']>[1]['ignorers'][number];
-/** The part of Babel's path API that is used here. Stryker's types omit it. */
+/** The part of Babel's path API that is used here. */
 interface Path {
   isCallExpression(): boolean;
   isExpressionStatement(): boolean;
@@ -29,9 +33,8 @@ interface Path {
 }
 
 /** Skips the code that tests cannot verify: log statements, invariant checks and their messages. */
-const forPeople: Ignorer = {
-  shouldIgnore(given) {
-    const path = given as unknown as Path;
+const forPeople = {
+  shouldIgnore(path: Path) {
     const code = path.isExpressionStatement() || path.isCallExpression() ? path.toString().slice(0, 200) : '';
     if (/^(?:void )?[\w.#]*\b(?:log|logger)\.(?:debug|info|warn|error)\(/.test(code)) return 'a line of the log';
     if (code.startsWith('assert(')) return 'an invariant';
@@ -64,7 +67,14 @@ export interface Mutated {
   text(file: string, chosen: ReadonlySet<string>): string;
 }
 
+async function loadStryker() {
+  const install = ['npm', 'install', '--ignore-scripts', `${PACKAGE}@${VERSION}`];
+  const directory = await cached(`stryker-instrumenter-${VERSION}`, (unfinished) => [...install, '--prefix', unfinished]);
+  return createRequire(join(directory, 'package.json'))(PACKAGE);
+}
+
 export async function mutated(files: readonly string[]): Promise<Mutated> {
+  const { Instrumenter } = await loadStryker();
   const sources = new Map(files.map((file) => [file, readFileSync(join(root, file), 'utf8')]));
   const given = [...sources].map(([name, content]) => ({ name, content, mutate: true as const }));
   const result = await new Instrumenter(logger).instrument(given, OPTIONS);

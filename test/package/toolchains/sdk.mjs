@@ -1,5 +1,5 @@
 // Sends a record with each kind of schema, and reads it back in a group. The arguments are a broker's address and a new name.
-// With a third argument, it also uses avsc and re2js.
+// With a third argument, it also uses re2js.
 import { argv } from 'node:process';
 import { DurationSchema } from '@bufbuild/protobuf/wkt';
 import { connect, defineTopic } from 'flotilla/client';
@@ -9,7 +9,7 @@ const record = { type: 'record', name: 'Duration', fields: [{ name: 'nanos', typ
 const serdes = [avro(record), jsonSchema({ type: 'object' }), protobuf(DurationSchema)];
 
 async function main(bootstrap, name, optional) {
-  if (optional) serdes.push(avro(record, { avsc: {} }), jsonSchema({ patternProperties: { '^n': { type: 'integer' } } }));
+  if (optional) serdes.push(jsonSchema({ patternProperties: { '^n': { type: 'integer' } } }));
   const client = await connect({ bootstrap });
   const read = await Promise.all(serdes.map((value, at) => roundTrip(client, defineTopic(`${name}-${at}`, { value }), at + 1)));
   await client.close();

@@ -51,9 +51,8 @@ describe('the real disk', () => {
   });
 
   it('computes free space with the block size that the counts refer to', () => {
-    // First the values that Docker Desktop's mounts report, then those of a Node version without frsize.
+    // The values that Docker Desktop's mounts report.
     expect(spaceOf({ bsize: 1 << 20, frsize: 4096, bavail: 10, blocks: 30 })).toEqual({ freeBytes: 40_960, totalBytes: 122_880 });
-    expect(spaceOf({ bsize: 4096, bavail: 10, blocks: 30 })).toEqual({ freeBytes: 40_960, totalBytes: 122_880 });
   });
 
   it('writes more buffers than one writev takes, and reads them back', async () => {

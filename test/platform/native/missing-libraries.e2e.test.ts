@@ -1,18 +1,16 @@
 /** Runs real processes whose native libraries do not load. */
 import { execFile } from 'node:child_process';
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { root } from '../../../scripts/repository.ts';
-import { connect } from '../../../src/client/index.ts';
-import { nativeCompressions } from '../../../src/platform/compression/native.ts';
 import { DevCluster } from '../../dev-cluster.ts';
 import { BrokerUnderTest, type Ended, freePorts, run, TemporaryDirectory } from '../../processes.ts';
-import { create, Running } from '../../worker/processes.ts';
 
 /** The loaders of lz4-napi, snappy, @node-rs/crc32 and rolldown try only this file. LevelDB still loads. */
 const ONLY_LEVEL = { NAPI_RS_NATIVE_LIBRARY_PATH: join(root, 'no-such-library.node') };
 const NOTHING_NATIVE = { NODE_OPTIONS: '--no-addons' };
+const NATIVE_FAILURE = /The package \S+ does not load: Cannot load native addon.* install again/;
 const LEVEL_FAILURE = /LevelDB\..* The package level does not load: Cannot load native addon.* install again/;
 
 function nodeWithoutAddons(args: readonly string[], stdin = '', cwd = root): Promise<Ended> {
@@ -73,7 +71,7 @@ describe('without any native library', () => {
       const broker = new BrokerUnderTest(argv, { environment: { ...NOTHING_NATIVE, ...extra } });
       onTestFinished(() => void broker.end('SIGKILL'));
       const { code, err } = await broker.ended;
-      expect(err).toMatch(LEVEL_FAILURE);
+      expect(err).toMatch(NATIVE_FAILURE);
       expect(err).not.toMatch(/a bug in Flotilla|state\.damaged/);
       expect(code).toBe(1);
     }
@@ -81,89 +79,40 @@ describe('without any native library', () => {
     expect(readdirSync(directory.join('quarantine'))).toEqual([]);
   });
 
-  test('log dump prints the records of lz4 and snappy batches', async () => {
-    using directory = new TemporaryDirectory();
-    const { bootstrap, argv } = await singleBroker(directory);
-    const broker = new BrokerUnderTest(argv);
-    onTestFinished(() => void broker.end('SIGKILL'));
-    await broker.ready();
-    await run(['topic', 'create', 'packed', '--partitions=1'], { bootstrap });
-    for (const codec of ['lz4', 'snappy'])
-      await run(['produce', 'packed', `--compression=${codec}`], { bootstrap, stdin: `in ${codec}\n` });
-    await broker.end('SIGTERM');
-    const { out, err } = await commandWithoutAddons(['log', 'dump', directory.path, '--partition=packed/0', '--records']);
-    expect(out, err).toMatch(/in lz4.*\n.*in snappy/);
-  });
-
   test('flotilla dev says why its brokers do not start', async () => {
     using directory = new TemporaryDirectory();
     const { code, err } = await commandWithoutAddons(['dev', '--brokers=1', `--port=${await freePorts(1)}`, `--data=${directory.path}`]);
-    expect(err).toMatch(LEVEL_FAILURE);
+    expect(err).toMatch(NATIVE_FAILURE);
     expect(code).toBe(1);
   });
 });
 
-test('a broker, a worker and the command without lz4, snappy and crc32 exchange records with clients that have them', async () => {
-  using files = new TemporaryDirectory();
-  await using cluster = await DevCluster.start({ brokers: 1, env: ONLY_LEVEL });
-  const { bootstrap, directory } = cluster;
-  const url = `http://${bootstrap}`;
-  const listener = `--set=listeners=http://127.0.0.1:${await freePorts(1)}`;
-  await using worker = new Running(['worker', '--bootstrap', bootstrap, listener], {
-    env: { ...NOTHING_NATIVE, FLOTILLA_CONNECT_FILE_ROOTS: files.path },
-  });
-  const workerUrl = await worker.ready();
-  const bare = (argv: readonly string[], stdin?: string) => commandWithoutAddons([...argv, '--bootstrap', bootstrap], stdin);
-  const lines = (name: string) => Array.from({ length: 200 }, (_, at) => `${name} wrote line ${at}\n`).join('');
-
-  for (const [codec, library] of [
-    ['lz4', 'lz4-napi'],
-    ['snappy', 'snappy'],
-  ] as const) {
-    expect(await bare(['topic', 'create', codec, '--partitions=1'])).toMatchObject({ code: 0, err: '' });
-    const produce = ['produce', codec, `--compression=${codec}`];
-    expect(await run(produce, { bootstrap, stdin: lines('native') })).toMatchObject({ code: 0 });
-    const { code, err } = await bare(produce, lines('JavaScript'));
-    expect(code, err).toBe(0);
-    expect(err.match(/compression\.slow.*/g)).toEqual([expect.stringContaining(`${library} does not load: Cannot load native addon`)]);
-
-    const all = lines('native') + lines('JavaScript');
-    expect((await run(['consume', codec, '--until-end'], { bootstrap })).out).toBe(all);
-    expect((await bare(['consume', codec, '--until-end'])).out).toBe(all);
-    // For REST, the broker itself decodes the records.
-    expect(await (await fetch(`${url}/api/topics/${codec}/records?partition=0&from=beginning`)).text()).toContain('native wrote line 0');
-    const file = files.join(`${codec}.out`);
-    writeFileSync(file, '');
-    await create(workerUrl, codec, { 'connector.class': 'FileStreamSink', file, topics: codec, 'value.converter': 'StringConverter' });
-    await expect.poll(() => readFileSync(file, 'utf8')).toBe(all);
-  }
-
-  const missingPackagesIn = (log: string) =>
-    log
-      .trimEnd()
-      .split('\n')
-      .map((line) => JSON.parse(line))
-      .filter(({ event }) => event === 'checksums.slow' || event === 'compression.slow')
-      .map(({ reason, advice }) => /The package (\S+) does not load/.exec(reason ?? advice)?.[1]);
-  expect(missingPackagesIn(readFileSync(join(directory, 'broker-1.log'), 'utf8'))).toEqual(['@node-rs/crc32', 'lz4-napi', 'snappy']);
-  expect(missingPackagesIn(worker.said)).toEqual(['lz4-napi', 'snappy']);
+test('a broker without the packages for checksums and codecs refuses to start', async () => {
+  using directory = new TemporaryDirectory();
+  const { argv } = await singleBroker(directory);
+  const broker = new BrokerUnderTest(argv, { environment: ONLY_LEVEL });
+  onTestFinished(() => void broker.end('SIGKILL'));
+  const { code, err } = await broker.ended;
+  expect(err).toMatch(/The package @node-rs\/crc32 does not load: .* install again/);
+  expect(code).toBe(1);
 });
 
-test('a broker without lz4 and snappy compacts their batches, and clients with the libraries read the result', async () => {
-  await using cluster = await DevCluster.start({ brokers: 1, args: ['--set=log.cleaner.backoff.ms=50'], env: ONLY_LEVEL });
+test('a client without native packages uses zstd, and names the package when it meets lz4 or snappy', async () => {
+  await using cluster = await DevCluster.start({ brokers: 1 });
   const { bootstrap } = cluster;
-  await using client = await connect({ bootstrap, codecs: nativeCompressions });
-  const configs = { 'cleanup.policy': 'compact', 'segment.ms': '100', 'min.cleanable.dirty.ratio': '0' };
-  for (const compression of ['lz4', 'snappy'] as const) {
-    await client.admin.createTopic({ name: compression, partitions: 1, configs });
-    await using producer = client.producer({ compression });
-    const values = ['old', 'new', 'other'].map((word) => `${word} `.repeat(50));
-    await Promise.all(['a', 'a', 'b'].map((key, at) => producer.send(compression, { key, value: values[at]! })));
-    const compacted = async () => {
-      // The next record closes the segment.
-      await producer.send(compression, { key: 'c', value: 'later' });
-      return (await run(['consume', compression, '--from=beginning', '--max=2'], { bootstrap })).out;
-    };
-    await expect.poll(compacted).toBe(`${values[1]}\n${values[2]}\n`);
+  for (const codec of ['zstd', 'lz4', 'snappy']) {
+    await run(['topic', 'create', codec, '--partitions=1'], { bootstrap });
+    await run(['produce', codec, `--compression=${codec}`], { bootstrap, stdin: `in ${codec}\n` });
   }
+  const { out, err } = await programWithoutAddons(`
+    import { connect } from 'flotilla/client';
+    await using client = await connect({ bootstrap: '${bootstrap}' });
+    const report = (error) => console.log(error.code, error.message);
+    for (const codec of ['zstd', 'lz4', 'snappy']) {
+      await client.producer({ compression: codec }).send(codec, { value: 'x' }).then(() => console.log('sent'), report);
+      const consumer = client.consumer({ topics: [codec], from: 'beginning', skipUnreadable: true });
+      await consumer[Symbol.asyncIterator]().next().then(({ value }) => console.log(String(value.value)), report);
+    }`);
+  const refusal = (name: string) => expect.stringMatching(`^UNSUPPORTED_COMPRESSION_TYPE .*The package ${name} does not load`);
+  expect(out.trimEnd().split('\n'), err).toEqual(['sent', 'in zstd', ...['lz4-napi', 'lz4-napi', 'snappy', 'snappy'].map(refusal)]);
 });

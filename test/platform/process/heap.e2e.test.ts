@@ -45,6 +45,6 @@ it('keeps the records of a sink young, and uses the same compiled code afterward
   expect(JSON.parse(stdout)).toEqual([true, false]);
 });
 
-it('fixes the size at startup on older versions of Node, and if the broker has many replicas already', () => {
-  expect([brokerHeapFlags(0, '22.12.0'), brokerHeapFlags(1_000)]).toEqual([['--max-semi-space-size=8'], ['--max-semi-space-size=32']]);
+it('fixes the size at startup if the broker has many replicas already', () => {
+  expect(brokerHeapFlags(1_000)).toEqual(['--max-semi-space-size=32']);
 });

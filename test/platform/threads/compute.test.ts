@@ -3,9 +3,8 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import type { Compute } from '../../../src/base/compute.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
-import { nativeCompressions } from '../../../src/platform/compression/native.ts';
-import { nativeCrc32c as crc32c } from '../../../src/platform/crc32c.ts';
+import { allCompressions } from '../../../src/platform/compression/all.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { WorkerCompute } from '../../../src/platform/threads/compute.ts';
 import { transferable } from '../../../src/platform/threads/compute-messages.ts';
 import { packAborted } from '../../../src/record/aborted-ranges.ts';
@@ -40,7 +39,7 @@ describe('compute in a worker thread', () => {
     await expect(inspect('zstd: two frames')).rejects.toMatchObject({ code: 'REQUEST_TIMED_OUT', retriable: true });
   });
 
-  it.each([...nodeCompressions, ...nativeCompressions, { name: 'snappy', compress: rawSnappy } as const])(
+  it.each([...allCompressions, { name: 'snappy', compress: rawSnappy } as const])(
     'decompresses $name, whatever kind of buffer its library returns',
     async ({ name, compress }) => {
       compute = new WorkerCompute();

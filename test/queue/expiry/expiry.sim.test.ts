@@ -2,7 +2,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
 import { MAX_EXPIRED_POSITIONS } from '../../../src/broker/queues/expiry-rules.ts';
-import { BALANCER_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { name, upTo } from '../limits/scene.ts';
 import { type ExpiryScene, expiryScenario, RETENTION_MS } from './scene.ts';
 
@@ -130,15 +129,6 @@ describe('a queue without unfinished jobs', () => {
     }
     await pastRetention();
     expect(await listed()).toEqual([]);
-  });
-
-  expiryScenario('stays below feature level 17, where the setting is refused', {}, async (scene) => {
-    await scene.visit();
-    const { metadata } = await brokerOf(scene);
-    Object.assign(metadata.image, { featureLevel: BALANCER_LEVEL - 1 });
-    await scene.pastRetention();
-    expect(await scene.listed()).toEqual(LISTED);
-    expect((await scene.expireUnfinished()).err).toContain('flotilla feature upgrade');
   });
 });
 

@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { hex } from '../../../src/base/bytes.ts';
 import { IdArrivals, MAX_ARRIVALS, MAX_SKIPPED_BLOCKS } from '../../../src/broker/partition/id-arrivals.ts';
 import { type IdRow, RowKind } from '../../../src/queue/ids/id-row.ts';
 import { FIRST_KEY, IdTable } from '../../../src/queue/ids/id-table.ts';
@@ -41,7 +40,7 @@ test.each(seeds([], 1))('seed %i: a table of ids behaves like a sorted list, wha
     const restored = new IdTable();
     restored.read(new ByteReader(bytesOf(table)));
     expect(JSON.stringify(restored.list(FIRST_KEY, 10_000))).toBe(JSON.stringify(model));
-    expect(hex(bytesOf(restored))).toBe(hex(bytesOf(table)));
+    expect(bytesOf(restored).toHex()).toBe(bytesOf(table).toHex());
   }
   expect(table.size).toBe(0);
 });
@@ -62,14 +61,14 @@ test('a time that was far ahead does not take an id until then', () => {
   expect([0, 990_000, 1_060_999, 1_061_000].map((atMs) => isInWindow(row, atMs, 60_000))).toEqual([false, true, true, false]);
 });
 
-test('ids are refused below their feature level, and when a list is full', () => {
+test('ids are refused in a batch that no producer has sent, and when a list is full', () => {
   const ids = new JobIds();
   const state = { queues: Object.assign(new PartitionQueues(), { ids }) };
   const idSettings = { jobIdWindowMs: 1, maxJobIds: 1, compacts: false };
   const mockReplica = {} as Replica;
   const arrivals = new IdArrivals({ topic: 'jobs', partition: 0, replica: mockReplica, state, idSettings });
   const admit = () => arrivals.admit({ jobIds: 1 }, 1, { believedMs: () => 0 });
-  expect(() => arrivals.admit({ jobIds: 1 }, 1, undefined)).toThrow('flotilla feature upgrade');
+  expect(() => arrivals.admit({ jobIds: 1 }, 1, undefined)).toThrow('Only the records of producers');
   ids.arrivals = Array(MAX_ARRIVALS).fill({ offset: 7, atMs: 0 });
   expect(admit).toThrow('wait for a transaction at offset 7');
   for (let block = 0; block < MAX_SKIPPED_BLOCKS; block++) ids.skipped.add(block * BLOCK_OFFSETS);

@@ -3,7 +3,6 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { QueueRecord } from 'flotilla/client';
 import { describe, expect } from 'vitest';
 import { shareFetch } from '../../../src/kafka/api/share-fetch.ts';
-import { JOBS_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { flotilla } from '../../cli/command-line.ts';
 import { GroupLink } from '../../kafka/group-link.ts';
 import { CONCURRENCY, name, RATE, scenario, upTo } from './scene.ts';
@@ -204,11 +203,9 @@ describe('a pause', () => {
   });
 });
 
-scenario('a wrong limit is refused, and so is any below its feature level', jobs(1, 1), async ({ cluster, admin, configure }) => {
+scenario('a wrong limit is refused', jobs(1, 1), async ({ cluster, configure }) => {
   for (const set of [{ [CONCURRENCY]: '0' }, { [CONCURRENCY]: '1.5' }, { [RATE]: '0' }, { [RATE]: '-1' }, { [RATE]: '5/m' }])
     await expect(configure(set)).rejects.toMatchObject({ code: 'INVALID_CONFIG' });
   const { broker } = await cluster.world.machine(1).operations!;
-  Object.assign(broker.metadata.image, { featureLevel: JOBS_LEVEL - 1 });
-  await expect(admin.queues.pause(name.group)).rejects.toThrow('flotilla feature upgrade');
   expect(broker.metadata.image.groupConfigs.size).toBe(0);
 });

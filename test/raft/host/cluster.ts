@@ -10,7 +10,7 @@ import {
   type TopicId,
 } from '../../../src/base/ids.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
-import { nativeCrc32c as crc32c } from '../../../src/platform/crc32c.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
 import type { Configuration, Proposal } from '../../../src/raft/core/types.ts';
 import { createRaftHost } from '../../../src/raft/raft-host.ts';

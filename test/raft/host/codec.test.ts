@@ -184,6 +184,7 @@ describe('heartbeat frames', () => {
   const heartbeats = fc.record({
     incarnation: fc.maxSafeNat(),
     seq: fc.maxSafeNat(),
+    heardSeq: fc.maxSafeNat(),
     diskFresh: fc.boolean(),
     loopFresh: fc.boolean(),
     hasRoom: fc.boolean(),
@@ -206,6 +207,7 @@ describe('heartbeat frames', () => {
     const frame = encodeHeartbeat({
       incarnation: 1,
       seq: 1,
+      heardSeq: 0,
       diskFresh: true,
       loopFresh: true,
       hasRoom: true,

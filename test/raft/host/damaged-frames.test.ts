@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
-import { nativeCrc32c as crc32c } from '../../../src/platform/crc32c.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { EntryKind } from '../../../src/raft/core/entry.ts';
 import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
 import { areEntriesIntact, verifyFrame, withChecksums } from '../../../src/raft/frames/checksums.ts';

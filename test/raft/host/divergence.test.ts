@@ -145,9 +145,9 @@ test('B29: a damaged learner is quarantined too', async () => {
 });
 
 test('B29: the logs of an active group are compared about once a second, and match', async () => {
-  const leader = await withWrites();
-  // With a member of an older release, a busy group stays active.
-  cluster.network.older.add(others(leader)[1]!);
+  // With a learner, a busy group stays active.
+  const { voters } = configurationOf(0);
+  const leader = await withWrites({ voters: voters.slice(0, 2), outgoing: [], learners: voters.slice(2) });
   let checks = 0;
   const { core } = cluster.replica(others(leader)[0]!);
   const step = core.step.bind(core);

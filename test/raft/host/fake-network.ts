@@ -2,7 +2,6 @@ import { concat } from '../../../src/base/bytes.ts';
 import { type Environment, randomBelow } from '../../../src/base/environment.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
 import { decodeFrame } from '../../../src/raft/frames/codec.ts';
-import { decodeHeartbeat, encodeHeartbeat } from '../../../src/raft/liveness/heartbeat-codec.ts';
 import type { Lane, Peer, PeerReceiver, PeerTransport } from '../../../src/raft/types.ts';
 
 /** Delivers frames in memory, in order and with a delay. Brokers can be cut off from each other. */
@@ -18,8 +17,6 @@ export class FakeNetwork {
   heartbeatDelayMs = 0;
   /** How many messages each raft lane carries in a second. */
   raftMessagesPerSecond = Number.POSITIVE_INFINITY;
-  /** Heartbeats from and to these brokers lose what an older release does not know, so their frames get no numbers. */
-  readonly older = new Set<BrokerId>();
   readonly #arrival = new Map<string, number>();
   /** Returns true to drop a frame. */
   lose: (from: BrokerId, to: BrokerId, lane: Lane, frame: Uint8Array) => boolean = () => false;
@@ -42,14 +39,13 @@ export class FakeNetwork {
         for (const { brokerId } of peers) for (const lane of ['raft', 'heartbeat', 'bulk'] as const) mine.connected(brokerId, lane);
       },
       send: (to, lane, parts, checksum) => {
-        const isOlder = lane === 'heartbeat' && (this.older.has(self) || this.older.has(to));
-        const frame = isOlder ? withoutNumbers(concat(parts)) : concat(parts);
+        const frame = concat(parts);
         if (this.receivers.get(self) !== mine || this.cut.has(`${self}>${to}`)) return false;
         this.observe(self, to, lane, frame);
         if (this.lose(self, to, lane, frame)) return true;
         if (randomBelow(this.#environment, 1000) < this.lostPerMille) return true;
         this.#environment.after(this.#delay(`${self}>${to} ${lane}`, lane, frame), () => {
-          if (!this.cut.has(`${self}>${to}`)) this.receivers.get(to)?.frame(self, lane, frame, isOlder ? undefined : checksum);
+          if (!this.cut.has(`${self}>${to}`)) this.receivers.get(to)?.frame(self, lane, frame, checksum);
         });
         return true;
       },
@@ -91,9 +87,4 @@ export class FakeNetwork {
   heal(): void {
     this.cut.clear();
   }
-}
-
-function withoutNumbers(frame: Uint8Array): Uint8Array {
-  const { numbersFrames: _, heardSeq: __, ...heartbeat } = decodeHeartbeat(frame);
-  return encodeHeartbeat(heartbeat);
 }

@@ -80,7 +80,7 @@ test('each beat sends a heartbeat, which carries the newest message of each grou
     loopFresh: true,
     hasRoom: true,
     wake: false,
-    numbersFrames: true,
+    heardSeq: 0,
     quiesced: { count: 2, hash: 5 },
     messages: [],
   });

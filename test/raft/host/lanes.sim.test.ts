@@ -101,18 +101,6 @@ describe('a healthy group', () => {
     await cluster.environment.run(500);
     expect(cluster.replica(A).describe().quiesced).toBe(true);
   });
-
-  test('keeps its ticks and heartbeats while it is busy, if a member runs an older release', async () => {
-    await start(1);
-    cluster.network.older.add(C);
-    cluster.replica(A).wake();
-    await load(5, 1_000);
-    const sent = watch();
-    await load(5, 1_000);
-    expect(sent.filter(({ type }) => type === 'heartbeat')).toHaveLength(20);
-    await cluster.environment.run(1_000);
-    expect(areQuiesced()).toBe(true);
-  });
 });
 
 describe.each([

@@ -55,14 +55,14 @@ test("two brokers' digests of quiesced groups match after any history, and diffe
           if (what === 'term') group[side.replica].core.term++;
           if (what === 'quiesce') settle(side, group, true);
         }
-        expect(theirs.differs(here, ours.ledWith(there))).toBe(false);
+        expect(theirs.differs(here, ours.ledWith(there), 0, 1)).toBe(false);
       }
       const quiescent = groups.filter(({ leader }) => leader.core.quiesced).length;
       expect([ours.activeCount, theirs.activeCount]).toEqual([6 - quiescent, 6 - quiescent]);
       expect(ours.ledWith(there).count).toBe(quiescent);
       const group = groups[alone]!;
       settle(sides[1], group, !group.follower.core.quiesced);
-      expect([1, 2, 3].map(() => theirs.differs(here, ours.ledWith(there)))).toEqual([false, false, true]);
+      expect([1, 2].map(() => theirs.differs(here, ours.ledWith(there), 0, 1))).toEqual([false, true]);
     }),
     { numRuns: 300 },
   );
@@ -83,7 +83,7 @@ test('digests with equal counts differ if the groups or their terms differ', () 
     leader.core.quiesced = follower.core.quiesced = true;
     ours.settle(leader as unknown as RaftReplica);
     theirs.settle(follower as unknown as RaftReplica);
-    expect([1, 2, 3].map(() => theirs.differs(here, ours.ledWith(there)))).toEqual([false, false, true]);
+    expect([1, 2].map(() => theirs.differs(here, ours.ledWith(there), 0, 1))).toEqual([false, true]);
   }
 });
 
@@ -119,7 +119,7 @@ test.each([
 ])('with %i groups, differences that keep changing wake them at heartbeat %i', (count, heartbeats) => {
   const { quiescence } = quiescentFollowers(count);
   let seq = 1;
-  while (!quiescence.differs(here, { count, hash: seq })) seq++;
+  while (!quiescence.differs(here, { count, hash: seq }, 0, 1)) seq++;
   expect(seq).toBe(heartbeats);
 });
 

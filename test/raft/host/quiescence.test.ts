@@ -77,10 +77,12 @@ describe('quiescence', () => {
     expect(cluster.replica(leader).leadership.term).toBe(term);
   });
 
-  test('a group on brokers of an older release that is used occasionally, between ticks, does not quiesce', async () => {
+  test('a group with a learner that is used occasionally, between ticks, does not quiesce', async () => {
     const leader = await quiescent();
     const replica = cluster.replica(leader);
-    for (const broker of brokers) cluster.network.older.add(broker);
+    const { voters } = configurationOf(0);
+    const learners = voters.filter(({ brokerId }) => brokerId !== leader).slice(1);
+    replica.changeMembers({ voters: voters.filter((voter) => !learners.includes(voter)), learners });
     replica.wake();
     await cluster.environment.run(1_000);
     for (const use of [() => cluster.propose(leader, 'x'), () => replica.readIndex(never)]) {

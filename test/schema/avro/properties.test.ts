@@ -2,7 +2,6 @@
 
 import avsc from 'avsc';
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../src/base/bytes.ts';
 import { avroSerdeFormat } from '../../../src/client/schemas/avro.ts';
 import { ownSchema } from '../../../src/client/schemas/serde.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
@@ -93,8 +92,8 @@ describe.each(SOME_SEEDS)('random Avro, seed %i', (seed) => {
       const codec = { ...parsed.codec(), ...converting(parsed) };
       const value = sampleOf(schema, random);
       const body = type.toBuffer(value);
-      expect(hex(codec.fromJson(JSON.parse(JSON.stringify(codec.toJson(body))))), parsed.canonical).toBe(hex(body));
-      expect(hex(codec.fromJson(JSON.parse(type.toString(value))))).toBe(hex(body));
+      expect(codec.fromJson(JSON.parse(JSON.stringify(codec.toJson(body)))).toHex(), parsed.canonical).toBe(body.toHex());
+      expect(codec.fromJson(JSON.parse(type.toString(value))).toHex()).toBe(body.toHex());
       body[random.below(body.length)] = random.below(256);
       if (codec.mismatch(body) === undefined) expect(codec.toJson(codec.fromJson(codec.toJson(body)))).toEqual(codec.toJson(body));
     }
@@ -108,7 +107,7 @@ describe.each(SOME_SEEDS)('random Avro, seed %i', (seed) => {
       const theirs = avsc.Type.forSchema(schema as avsc.Schema).fromBuffer(body);
       const format = sdk(schema);
       expect(plain(format.reader(format.own)(body)), JSON.stringify(schema)).toEqual(plain(theirs));
-      expect(hex(format.encode(theirs)), JSON.stringify(schema)).toBe(hex(body));
+      expect(format.encode(theirs).toHex(), JSON.stringify(schema)).toBe(body.toHex());
     }
   });
 
@@ -129,7 +128,7 @@ describe.each(SOME_SEEDS)('random Avro, seed %i', (seed) => {
       if (hasAlikeBranches(reader)) continue;
       const readerType = typeOf(reader);
       const theirs = readerType.fromBuffer(body, readerType.createResolver(typeOf(writer)));
-      expect(hex(typeOf(reader).toBuffer(ours)), JSON.stringify({ writer, reader })).toBe(hex(readerType.toBuffer(theirs)));
+      expect(typeOf(reader).toBuffer(ours).toHex(), JSON.stringify({ writer, reader })).toBe(readerType.toBuffer(theirs).toHex());
       compared++;
     }
     expect(compared).toBeGreaterThan(10);

@@ -1,6 +1,8 @@
 /** What the parts of the transactional load share: the checkers, and clients on machines of their own. */
+
 import { FlotillaError, messageOf } from '../../../src/base/errors.ts';
 import { Client } from '../../../src/client/client.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import type { SimCluster } from '../../../src/testing/world/cluster.ts';
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
 import type { VirtualEnvironment } from '../../../src/testing/world/virtual-environment.ts';
@@ -71,7 +73,7 @@ export class TransactionContext {
     const { environment, connect } = cluster.client(name);
     const options = { bootstrap: cluster.bootstrap, connectTimeoutMs: CONNECT_MS, sasl: saslOf(cluster, 'app') };
     this.#environments.push(environment);
-    const client = Client.open({ environment, connect }, options).then((opened) => {
+    const client = Client.open({ crc32c, environment, connect }, options).then((opened) => {
       this.#opened.push({ environment, client: opened });
       return opened;
     });

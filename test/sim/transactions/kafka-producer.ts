@@ -8,7 +8,7 @@ import { findCoordinator } from '../../../src/kafka/api/find-coordinator.ts';
 import { initProducerId } from '../../../src/kafka/api/init-producer-id.ts';
 import { produce } from '../../../src/kafka/api/produce.ts';
 import { txnOffsetCommit } from '../../../src/kafka/api/txn-offset-commit.ts';
-import { nativeCrc32c } from '../../../src/platform/crc32c.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import type { TransactionOutcome } from '../../../src/record/marker.ts';
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
@@ -47,7 +47,7 @@ class Refused extends Error {}
 
 export class KafkaProducer implements Producer {
   readonly #options: KafkaProducerOptions;
-  readonly #builder = new BatchBuilder({ crc32c: nativeCrc32c, isTransactional: true });
+  readonly #builder = new BatchBuilder({ crc32c, isTransactional: true });
   readonly #coordinators = new Map<number, number>();
   readonly #sequences = new Map<string, number>();
   readonly #added = new Set<string>();

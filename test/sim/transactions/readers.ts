@@ -4,7 +4,7 @@ import { fetch } from '../../../src/kafka/api/fetch.ts';
 import { listOffsets } from '../../../src/kafka/api/list-offsets.ts';
 import { offsetFetch } from '../../../src/kafka/api/offset-fetch.ts';
 import type { Read } from '../../../src/kafka/wire/codec.ts';
-import { nativeCrc32c } from '../../../src/platform/crc32c.ts';
+import { crc32c } from '../../../src/platform/crc32c.ts';
 import { decodeBatch, readBatchHeader, splitBatches } from '../../../src/record/batch.ts';
 import { CompressionTable } from '../../../src/record/compression.ts';
 import { readMarker } from '../../../src/record/marker.ts';
@@ -22,7 +22,7 @@ const READ_COMMITTED = 1;
 const LATEST = -1;
 const OFFSET_OUT_OF_RANGE = 1;
 const UNSTABLE_OFFSET_COMMIT = 88;
-const decoding = { compression: new CompressionTable(), maxBytes: 1 << 20, crc32c: nativeCrc32c };
+const decoding = { compression: new CompressionTable(), maxBytes: 1 << 20, crc32c };
 
 /** Reads all logs from the start with the SDK. Stops at the signal or, without one, at the last stable offsets. */
 export async function readWithSdk(scene: TransactionContext, client: Client, signal?: AbortSignal): Promise<void> {

@@ -1,5 +1,6 @@
 /** A record that fails stops a query, and the statements that its error names let the query continue. */
 import { expect, it } from 'vitest';
+import { parseStatement } from '../../../src/sql/syntax/parser.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { callOf, rowsOf, SKIPPING, sleep, type Workers, withWorkers } from './workers.ts';
 
@@ -25,8 +26,9 @@ it.for([
   withWorkers(1, async (workers, cluster) => {
     const select = 'SELECT k, SUM(10 / v) AS n FROM s GROUP BY k';
     await workers.run(`${STREAM} INSERT INTO s VALUES ('a', 5); CREATE TABLE c AS ${select}; CREATE MATERIALIZED VIEW v AS ${select};`);
-    const expectSums = async (sum: number) => {
-      for (const name of ['c', 'v']) expect(await workers.rows(`SELECT n FROM ${name} WHERE ROWOFFSET >= 0;`)).toEqual([[sum]]);
+    const expectSums = async (sum: number, settings = {}) => {
+      for (const name of ['c', 'v'])
+        expect(await workers.rows(`SELECT n FROM ${name} WHERE ROWOFFSET >= 0;`, { settings })).toEqual([[sum]]);
     };
     await cluster.until(() => expectSums(2));
     const client = await cluster.client();
@@ -35,7 +37,9 @@ it.for([
       [bad!, '{"v":2}'].map((value) => ({ key: 'a', value })),
     );
     const messages = await untilStopped(workers, cluster);
-    await expectSums(2);
+    for (const name of ['c', 'v'])
+      await expect(workers.rows(`SELECT n FROM ${name} WHERE k = 'a';`)).rejects.toThrow(/out of date.*EXPLAIN.*'skip'/);
+    await expectSums(2, SKIPPING);
     const finding = { kind: 'query-failed', place: { topic: 's', partition: 0, offset: 1 } };
     expect(await client.admin.flows.findings()).toMatchObject([finding, finding]);
     for (const message of messages) {
@@ -109,5 +113,67 @@ it.for([
     await workers.run(fill);
     await cluster.until(async () => expect(await statesOf(workers)).toEqual(['RUNNING']), '1m');
     expect(await workers.rows('SELECT n FROM v;')).toEqual(rows);
+  }),
+);
+
+it('a reader of a view fails while a view upstream has stopped', () =>
+  withWorkers(1, async (workers) => {
+    await workers.run(`${STREAM} INSERT INTO s VALUES ('a', 5);
+      CREATE MATERIALIZED VIEW v AS SELECT k, 10 / v AS n FROM s;
+      CREATE MATERIALIZED VIEW w AS SELECT k, SUM(n) AS n FROM v GROUP BY k;`);
+    const lookUp = "SELECT n FROM w WHERE k = 'a';";
+    expect(await rowsOf(await workers.get().query(parseStatement(lookUp), { ...callOf(), script: lookUp }))).toEqual([[2]]);
+    expect(await workers.get().lookUp(lookUp, callOf())).toMatchObject({ row: [2] });
+    await workers.run("INSERT INTO s VALUES ('a', 0);");
+    await sleep(5_000);
+    expect(await workers.get().lookUp(lookUp, callOf())).toBeUndefined();
+    await expect(workers.rows(lookUp)).rejects.toThrow(/W is out of date, because a query upstream has failed/);
+  }));
+
+const OVER_TABLE = [
+  ['SELECT k, 10 / v AS n FROM t', '{"v":0}'],
+  ['SELECT k, v / 2 AS n FROM t', '{"v":19.99}'],
+  ['SELECT k, 10 / SUM(v) AS n FROM t GROUP BY k', '{"v":0}'],
+  ['SELECT SUM(10 / v) AS n FROM t', '{"v":0}'],
+  ['SELECT MAX(n) AS n FROM (SELECT 10 / SUM(v) AS n FROM t GROUP BY k) AS sums', '{"v":0}'],
+];
+
+it.for(OVER_TABLE)('a view of %s keeps its last row at %s, and continues when that is replaced', ([select, bad]) =>
+  withWorkers(1, async (workers, cluster) => {
+    await workers.run(`${TABLE} INSERT INTO t VALUES ('a', 4); CREATE MATERIALIZED VIEW v AS ${select};`);
+    const producer = (await cluster.client()).producer();
+    const written = async () => (await cluster.records('V')).map(({ value }) => JSON.parse(value ?? '{}').N);
+    const before = await written();
+    // The row fails again with each change, which must not postpone the stop.
+    for (let second = 0; second < 6; second++) {
+      await producer.sendBatch(
+        't',
+        ['{"v":4}', bad!].slice(second === 0 ? 1 : 0).map((value) => ({ key: 'a', value })),
+      );
+      await sleep(1_000);
+    }
+    expect(await statesOf(workers)).toEqual(['ERROR']);
+    expect(await written()).toEqual(before);
+    await expect(workers.rows(`${select};`)).rejects.toMatchObject({ code: 'QUERY_FAILED' });
+
+    await producer.send('t', { key: 'a', value: '{"v":2}' });
+    await cluster.until(async () => expect(await statesOf(workers)).toEqual(['RUNNING']), '1m');
+    await workers.run(`CREATE MATERIALIZED VIEW later AS ${select};`);
+    const rows = await workers.rows(`${select};`);
+    for (const name of ['v', 'later']) expect(await workers.rows(`SELECT * FROM ${name};`)).toEqual(rows);
+  }),
+);
+
+it.for(OVER_TABLE)('CREATE of %s fails at %s, and RESUME gives what skipping gives', ([select, bad]) =>
+  withWorkers(1, async (workers, cluster) => {
+    await workers.run(`${TABLE} INSERT INTO t VALUES ('a', 4);`);
+    await (await cluster.client()).producer().send('t', { key: 'a', value: bad! });
+    await expect(workers.run(`CREATE MATERIALIZED VIEW v AS ${select};`)).rejects.toMatchObject({ code: 'QUERY_FAILED' });
+    for (const message of await untilStopped(workers, cluster)) await workers.run(adviceIn(message, 'ON_ERROR'));
+    const rows = await workers.rows(`${select};`, { settings: SKIPPING });
+    await cluster.until(async () => expect(await workers.rows('SELECT * FROM v;')).toEqual(rows));
+    await workers.run('DELETE FROM t;', { settings: SKIPPING });
+    const rest = await workers.rows(`${select};`, { settings: SKIPPING });
+    await cluster.until(async () => expect(await workers.rows('SELECT * FROM v;')).toEqual(rest));
   }),
 );

@@ -48,3 +48,47 @@ it('two spellings of a time are one key in groups, lookups and joins', () =>
       expect(await rowsOf(push), left).toEqual([[expect.any(Number)]]);
     }
   }));
+
+it.for([
+  ['STRING', "'a'", 'a'],
+  ['INT', '7', 7],
+] as const)("GROUP BY on a stream's own %s key repartitions only once a record has no key", ([type, literal, key]) =>
+  withWorkers(1, async (workers, cluster) => {
+    await workers.run(`
+      CREATE STREAM s (k ${type} KEY, v INT) WITH (KAFKA_TOPIC = 's', VALUE_FORMAT = 'JSON', PARTITIONS = 3);
+      INSERT INTO s VALUES (${literal}, 1);
+      CREATE TABLE sums AS SELECT k, SUM(v) AS total FROM s GROUP BY k;`);
+    const expectSums = async (rows: unknown[]) => {
+      for (const rest of ['', 'WHERE ROWOFFSET >= 0']) expect(await workers.rows(`SELECT * FROM sums ${rest} ORDER BY k;`)).toEqual(rows);
+    };
+    await cluster.until(() => expectSums([[key, 1]]));
+    const client = await cluster.client();
+    const internal = (await client.admin.listTopics()).filter(({ name }) => /repartition|copy|merge/.test(name));
+    expect(internal).toEqual([]);
+    for (const partition of [0, 1, 2]) await client.producer().send('s', { value: '{"v":10}', partition });
+    await workers.run(`INSERT INTO s VALUES (${literal}, 1);`);
+    await cluster.until(
+      () =>
+        expectSums([
+          [key, 2],
+          [null, 30],
+        ]),
+      '1m',
+    );
+  }),
+);
+
+it('-0 and 0 are one group in every kind of query', () =>
+  withWorkers(1, async (workers, cluster) => {
+    const select = 'SELECT x, COUNT(*) AS n, COUNT(DISTINCT x) AS kinds FROM s GROUP BY x';
+    await workers.run(`
+      CREATE STREAM s (x DOUBLE) WITH (KAFKA_TOPIC = 's', VALUE_FORMAT = 'JSON', PARTITIONS = 1);
+      CREATE TABLE t AS ${select};
+      CREATE MATERIALIZED VIEW v AS ${select};
+      CREATE MATERIALIZED VIEW pairs AS SELECT DISTINCT x, ARRAY[x] AS xs FROM s;`);
+    for (const value of ['{"x":-0.0}', '{"x":0.0}']) await (await cluster.client()).producer().send('s', { value });
+    await sleep(5_000);
+    for (const source of ['t', 'v', `(${select}) AS pulled`])
+      expect(await workers.rows(`SELECT n, kinds FROM ${source} WHERE x = 0;`), source).toEqual([[2, 1]]);
+    expect(await workers.rows('SELECT COUNT(*) FROM pairs;')).toEqual([[1]]);
+  }));

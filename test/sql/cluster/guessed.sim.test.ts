@@ -4,7 +4,7 @@ import { QueryCollector } from '../../../src/admin/flows/queries.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { collectorOn } from '../../streams/collector.ts';
 import { textOf } from '../pull/world.ts';
-import { EARLIEST, LATEST, rowsOf, SKIPPING, type Workers, withWorkers } from './workers.ts';
+import { EARLIEST, LATEST, rowsOf, SKIPPING, sleep, type Workers, withWorkers } from './workers.ts';
 
 async function ordersIn(workers: Workers, cluster: TestCluster) {
   const client = await cluster.client();
@@ -59,12 +59,13 @@ it('joins guessed numbers with declared keys', () =>
     await workers.run(
       `CREATE STREAM named WITH (TIMESTAMP='at') AS SELECT buyer, name, at FROM orders JOIN users ON buyer = id;
       CREATE TABLE spent AS SELECT buyer, SUM(amount) AS total FROM orders GROUP BY buyer;
-      CREATE TABLE everybody AS SELECT ROWKEY, name, total FROM spent FULL JOIN users ON buyer = id;
-      INSERT INTO typed SELECT buyer, amount FROM orders PARTITION BY buyer;`,
-      // The key 1.5 is no BIGINT, which would stop the join and the INSERT.
-      { settings: SKIPPING },
+      CREATE TABLE everybody AS SELECT ROWKEY, name, total FROM spent FULL JOIN users ON buyer = id;`,
     );
+    // The key 1.5 is no BIGINT, which would stop the INSERT.
+    await workers.run('INSERT INTO typed SELECT buyer, amount FROM orders PARTITION BY buyer;', { settings: SKIPPING });
+    await sleep(5_000);
     await gives('SELECT buyer, name, ROWTIME FROM named ORDER BY 1', '1 ann 86400000, 9007199254740993 bob 86400000');
+    expect((await workers.open('SELECT * FROM named;')).warnings?.()).toEqual([]);
     await gives('SELECT * FROM everybody ORDER BY 1', '1 ann 2, 1.5 null 2, 3 cat null, 9007199254740993 bob 2');
     await gives('SELECT * FROM typed ORDER BY 1', '1 2, 9007199254740993 2, null 2');
   }));

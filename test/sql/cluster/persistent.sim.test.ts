@@ -58,7 +58,7 @@ it('keeps its position and its state when it is replaced, paused and resumed', (
     await workers.run('RESUME CTAS_SUMS_0;', { on: 2 });
     expect(await valuesOf(cluster, 'SUMS', 18)).toEqual(KEYS.map(() => [1, 201, 501]));
     await workers.spread();
-    const both = [1, 2].map((id) => ({ id: workers.get(id).workerId, state: 'RUNNING', tasks: 4 }));
+    const both = [1, 2].map((id) => ({ id: workers.get(id).workerId, state: 'RUNNING', tasks: 2 }));
     await cluster.until(async () =>
       expect(await workers.get().statuses(callOf())).toMatchObject([{ state: 'RUNNING', workers: both, lag: 0 }]),
     );

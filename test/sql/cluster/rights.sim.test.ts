@@ -10,7 +10,7 @@ import { answer, type RestParts, type RestRequest } from '../../../src/sql/rest/
 import { parseStatement } from '../../../src/sql/syntax/parser.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { collectorOn } from '../../streams/collector.ts';
-import { callOf, EARLIEST, KSQLDB, rowsOf, sleep, type Workers, withWorkers } from './workers.ts';
+import { callOf, EARLIEST, KSQLDB, rowsOf, SKIPPING, sleep, type Workers, withWorkers } from './workers.ts';
 
 const settings = {
   'listener.security.protocol.map': 'CLIENT:SASL_PLAINTEXT',
@@ -185,7 +185,7 @@ it('stops the queries of an owner who has lost a right, and no others', () =>
     await workers.run("INSERT INTO a VALUES ('k', 2); INSERT INTO b VALUES ('k', 5);", admin);
     expect(await rowsOf(kept)).toEqual([[5]]);
     await sleep(2_000);
-    expect(await workers.rows('SELECT v FROM sums;', admin)).toEqual([[1]]);
+    expect(await workers.rows('SELECT v FROM sums;', { ...admin, settings: SKIPPING })).toEqual([[1]]);
     expect(await workers.rows('SELECT v FROM copy;', bob)).toEqual([[5]]);
 
     await root.admin.acls.create(rulesOf('alice read,write topic:a-*'));
@@ -211,7 +211,7 @@ it("stops a removed user's idle queries, and lets a new owner continue from thei
     await root.admin.deleteRecords([{ topic: 'a-in', partition: 0, before: 1 }]);
     await workers.run("INSERT INTO a VALUES ('k', 2);", admin);
     await sleep(2_000);
-    expect(await workers.rows('SELECT v FROM sums;', admin)).toEqual([[1]]);
+    expect(await workers.rows('SELECT v FROM sums;', { ...admin, settings: SKIPPING })).toEqual([[1]]);
 
     await expect(engine.setOwner('CTAS_SUMS_0', 'bobb', callOf(admin))).rejects.toThrow(/^The cluster knows no user 'bobb'/);
     await expect(engine.setOwner('CTAS_SUMS_0', 'bob', callOf(admin))).rejects.toThrow('User:bob needs the right read');

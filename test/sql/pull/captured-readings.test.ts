@@ -1,6 +1,5 @@
 /** Whether a query reads the change events of a captured topic, or the rows of its table. */
 import { beforeAll, expect, test, vi } from 'vitest';
-import { isOfFirstFormat } from '../../../src/sql/catalog/first-format.ts';
 import type { Source } from '../../../src/sql/catalog/source.ts';
 import { describeCapturedTable } from '../../../src/sql/guess/captured-table.ts';
 import { Planner } from '../../../src/sql/pull/plan/planner.ts';
@@ -101,10 +100,9 @@ test('a query whose result is a stream reads events', async () => {
   await expect(sourcesOf('SELECT id FROM orders', world, options)).rejects.toThrow('because its result is a stream. Write after.id.');
 });
 
-test('the table is plain JSON, which older workers refuse', async () => {
+test('the table is plain JSON', async () => {
   const [source] = await sourcesOf('SELECT * FROM orders');
   expect(JSON.parse(JSON.stringify(source))).toEqual(source);
-  expect(isOfFirstFormat(source)).toBe(false);
 });
 
 test.each(['SELECT id FROM late', 'SELECT count(*) FROM late'])('a query of an empty topic fails on change events: %s', async (sql) => {

@@ -54,7 +54,7 @@ it('a worker joins the persistent queries without a call, in a folder of its own
   expect(await second.says(/"directory":"([^"]+)"/)).toMatch(/worker-2.queries$/);
   const ids = [...'abcdefgh'];
   await post(broker, '/ksql', { ksql: `INSERT INTO orders VALUES ${ids.map((id) => `('${id}', 9007199254740993)`).join()};` });
-  await until(async () => (await ask(worker, 'GET /metrics')).text.includes('flotilla_sql_query_tasks{query="CTAS_TOTALS_0"} 2\n'));
+  await until(async () => (await ask(worker, 'GET /metrics')).text.includes('flotilla_sql_query_tasks{query="CTAS_TOTALS_0"} 1\n'));
   expect((await ask(worker, 'GET /metrics')).text).toContain('flotilla_sql_open_queries{kind="finite"} 0\n');
   for (const url of [broker, worker])
     for (const id of ids)

@@ -97,7 +97,7 @@ it('answers SHOW and DESCRIBE', () =>
     await client.admin.createTopic({ name: 'Raw', partitions: 2 });
     await client.producer().send('Raw', { value: '{"x": true}' });
     await client.subscribe('Raw', { group: 'readers', from: 'beginning' })[Symbol.asyncIterator]().next();
-    await cluster.until(async () => (await site.ksql('DESCRIBE totals EXTENDED;'))[0].sourceDescription.statistics.includes('messages: 2'));
+    await cluster.until(async () => (await site.ksql('DESCRIBE totals EXTENDED;'))[0].sourceDescription.statistics.includes('messages: 1'));
     const query = { id: 'CTAS_TOTALS_0', queryString: TOTALS, sinks: ['TOTALS'], queryType: 'PERSISTENT', statusCount: { RUNNING: 1 } };
     const price = { name: 'PRICE', schema: { type: 'DECIMAL', parameters: { precision: 22, scale: 2 } }, typeText: 'DECIMAL(22, 2)' };
     const cases: Record<string, object> = {

@@ -39,7 +39,7 @@ it('says that a table has stopped or lacks rows', () =>
 
     await site.parts.client.producer().send('COPY', { key: 'a', value: '{' });
     await cluster.until(() => expectWarnings(pull, 'its query CTAS_SUMS_1 has skipped or lost 1 record.'));
-    const described = { id: 'CTAS_SUMS_1', tasks: [{ failed: 0 }, { failed: 1 }] };
+    const described = { id: 'CTAS_SUMS_1', tasks: [{ failed: 1 }] };
     const counts = [{ queryDescriptions: [{ id: 'CSAS_COPY_0' }, described, { queryType: 'PUSH' }] }, { queryDescription: described }];
     await cluster.until(async () => expect(await site.ksql('SHOW QUERIES EXTENDED; EXPLAIN CTAS_SUMS_1;')).toMatchObject(counts));
 
@@ -48,7 +48,7 @@ it('says that a table has stopped or lacks rows', () =>
 
     await site.parts.client.admin.deleteTopic('orders');
     await sleep(20_000);
-    await expectWarnings(pull, 'a query upstream has failed', 'incomplete');
+    expect((await site.call('POST /query', { sql: pull })).text).toContain('SUMS is out of date, because a query upstream has failed');
     await site.ksql('TERMINATE CTAS_SUMS_1;');
     await expectWarnings(pull, 'its query was terminated');
   }));

@@ -1,4 +1,4 @@
-/** Which stored queries health advises to rebuild. `test/upgrade/streams.e2e.test.ts` follows that advice on a cluster. */
+/** Which stored queries health advises to rebuild. `test/upgrade/streams.long.test.ts` follows that advice on a cluster. */
 import { expect, test } from 'vitest';
 import { Catalog, type PersistentQuery } from '../../../src/sql/catalog/catalog.ts';
 import { rebuildAdviceOf } from '../../../src/sql/statements/rebuild.ts';

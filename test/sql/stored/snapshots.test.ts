@@ -4,7 +4,6 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Catalog } from '../../../src/sql/catalog/catalog.ts';
-import { isHidden } from '../../../src/sql/cluster/rights.ts';
 import { PLAN_VERSION } from '../../../src/sql/plan/steps.ts';
 import { worldOf } from '../oracle/oracle.ts';
 import { entriesAfter, planIn, resume, type Snapshot } from './snapshots.ts';
@@ -47,10 +46,11 @@ test('a query that is replaced keeps its rules', async () => {
   expect((await replaced()).rules).toBeUndefined();
 });
 
-test('a source that an older worker would misread has a topic that it refuses', async () => {
-  const entries = await entriesAfter('CREATE TABLE o AS SELECT k, COUNT(*) FROM a WINDOW TUMBLING (SIZE 1 MONTH) GROUP BY k;');
-  expect([...entries].filter(([, entry]) => 'source' in entry && isHidden(entry.source.topic)).map(([key]) => key)).toEqual(['source/O']);
-  expect(new Catalog(entries).sources.get('O')?.topic).toBe('O');
+test.each(['actualTopic', 'topicWithNullKey'])('a source whose topic an earlier release stored in %s has that topic', async (field) => {
+  const entries = await entriesAfter('CREATE STREAM o AS SELECT * FROM a;');
+  const { source } = entries.get('source/O');
+  entries.set('source/O', { version: 1, source: { ...source, topic: '__flotilla_upgrade_this_worker', [field]: source.topic } });
+  expect(new Catalog(entries).sources.get('O')).toEqual(source);
 });
 
 test("a query of version 2 that is replaced keeps its order of texts and its topic's keys", async () => {

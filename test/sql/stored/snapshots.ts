@@ -1,9 +1,8 @@
 /**
  * A snapshot has a persistent query's plan, its stores after some records, and what it writes for the next ones. Later releases must go
- * on from it with the same results. `npx node test/sql/stored/snapshots.ts` prints snapshots of today's plans. Save them as a new file when
+ * on from it with the same results. `node test/sql/stored/snapshots.ts` prints snapshots of today's plans. Save them as a new file when
  * a plan gains a kind of step, and never change an old file.
  */
-import { toBase64 } from '../../../src/base/base64.ts';
 import { MemoryTopics } from '../../../src/sql/cases/memory-topics.ts';
 import { Catalog, type CatalogEntry } from '../../../src/sql/catalog/catalog.ts';
 import { type Plan, sourcesOf } from '../../../src/sql/plan/steps.ts';
@@ -32,7 +31,7 @@ export async function resume({ plan, stores, inputs }: Omit<Snapshot, 'statement
   const { definition } = await buildTopology(plan, { ...caseOptions, application: 'stored', registry: topics.registry });
   const outputs: string[] = [];
   const written = ({ key, value, timestamp }: WrittenRecord) =>
-    outputs.push(`${key && toBase64(key)} ${value && new TextDecoder().decode(value)} ${timestamp}`);
+    outputs.push(`${key?.toBase64() ?? null} ${value && new TextDecoder().decode(value)} ${timestamp}`);
   const run = new MemoryRun(definition, { partitionsOf: () => 1, nowMs: 0, hasClock: false, cacheBytes: 0, written });
   for (const [name, entries] of Object.entries(stores)) for (const [key, value] of entries) run.local(name, 0).apply(key, value);
   run.restart();

@@ -1,7 +1,7 @@
 /** Queries of a captured table's topic. */
 import { expect, it } from 'vitest';
 import { SUPERSEDED_HEADER } from '../../../src/contracts/table-topics.ts';
-import { callOf, sleep, type Workers, withWorkers } from '../cluster/workers.ts';
+import { callOf, SKIPPING, sleep, type Workers, withWorkers } from '../cluster/workers.ts';
 import { CapturedTopic, subscribe } from './captured-topic.ts';
 
 const ORDERS = { topics: [{ name: 'orders', partitions: 2 }] };
@@ -59,9 +59,9 @@ const VIEWS = `
   CREATE MATERIALIZED VIEW top AS SELECT max(total) / 3 AS third, min(customer) AS first FROM totals;`;
 
 /** Returns a pull query's sorted rows, once the views have had time to rebuild themselves. */
-async function settled(workers: Workers, select: string): Promise<string> {
+async function settled(workers: Workers, select: string, settings = {}): Promise<string> {
   await sleep(8_000);
-  return (await workers.rows(`${select};`)).sort().join(' ');
+  return (await workers.rows(`${select};`, { settings })).sort().join(' ');
 }
 
 async function errorsOf(workers: Workers): Promise<string[]> {
@@ -130,7 +130,7 @@ it('queries stop at a renamed column before they give a null, and a view continu
 
       orders.columns = { id: 'int32', customer: 'string', price: 'int32' };
       await orders.upsert({ id: 2, customer: 'bob', price: 21 });
-      expect(await settled(workers, 'SELECT * FROM totals')).toBe('ada,40 bob,20');
+      expect(await settled(workers, 'SELECT * FROM totals', SKIPPING)).toBe('ada,40 bob,20');
       const lost = expect.stringContaining('The table of orders has lost the column amount');
       expect([...(await errorsOf(workers)), subscriber.error]).toEqual([lost, lost, lost]);
       expect(subscriber.rows.flat()).not.toContain(null);

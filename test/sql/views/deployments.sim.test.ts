@@ -89,7 +89,7 @@ it('continues with its history when the same definition skips a failed record, a
     await expire();
     await client.producer().send('orders', { value: '{"customer":"ada","amount":"many"}' });
     await order('bob', 1);
-    expect(await text('SELECT * FROM v')).toBe('ada,1030 bob,100');
+    await expect(text('SELECT * FROM v')).rejects.toThrow('V is out of date');
     await expect(workers.run(view(TOTALS))).rejects.toThrow('lose its history');
     await workers.run(view(TOTALS, "WITH (ON_ERROR = 'skip')"));
     expect(await text('SELECT * FROM v')).toBe('ada,1030 bob,101');

@@ -2,8 +2,12 @@
 import { expect, it, vi } from 'vitest';
 import { INCIDENTS_TOPIC } from '../../../src/contracts/sql-state.ts';
 import { Survey } from '../../../src/sql/formats/json-shape.ts';
+import { CapturedReadings } from '../../../src/sql/guess/captured-readings.ts';
+import { findTypeFlaw } from '../../../src/sql/statements/input-flaws.ts';
+import { DOUBLE, ISO_TIMESTAMP, REAL, TIMESTAMP } from '../../../src/sql/types.ts';
 import type { TestCluster } from '../../../src/testing/index.ts';
 import { callOf, sleep, withWorkers } from '../cluster/workers.ts';
+import { CapturedTopic } from './captured-topic.ts';
 
 const ORDERS = { topics: [{ name: 'orders', partitions: 1 }] };
 const struct = (...fields: object[]) => ({ type: 'struct', fields });
@@ -76,3 +80,61 @@ it("a view that reads an envelope's decimals as base64 rebuilds itself, and a st
     },
     ORDERS,
   ));
+
+it('a table that counts change events gets the steps that make it count rows', () =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      const orders = new CapturedTopic(await cluster.client(), 'orders');
+      await orders.upsert({ id: 1, amount: 1 }, { id: 1, amount: 2 });
+      // The mock plans as earlier releases did, on the events.
+      const mock = vi.spyOn(CapturedReadings.prototype, 'sourceOf').mockImplementation((item, topic) => topic.source(item.name));
+      const create = 'CREATE TABLE total AS SELECT count(*) AS n FROM orders;';
+      await workers.run(`${create} CREATE TABLE changes AS SELECT op, count(*) AS n FROM orders GROUP BY op;`);
+      mock.mockRestore();
+      await sleep(10_000);
+      expect(await workers.rows('SELECT n FROM total;')).toEqual([[2]]);
+      expect(await adviceIn(cluster)).toEqual([
+        { cause: expect.stringContaining('counts the change events of orders'), steps: expect.stringContaining('DROP TABLE TOTAL;') },
+      ]);
+      await workers.run(`DROP TABLE total; ${create}`);
+      await cluster.until(async () => expect(await workers.rows('SELECT n FROM total;')).toEqual([[1]]));
+    },
+    ORDERS,
+  ));
+
+it.for([
+  ['a real in a comparison', 'JSON', DOUBLE, REAL, /reals in X of t/],
+  ["Protobuf's time", 'PROTOBUF', TIMESTAMP, ISO_TIMESTAMP, /digits below a millisecond/],
+  ["Avro's time", 'AVRO', TIMESTAMP, ISO_TIMESTAMP, /^$/],
+  ['a double', 'JSON', DOUBLE, DOUBLE, /^$/],
+] as const)('a stored plan is compared with the schema for %s', ([, name, before, now, text]) => {
+  const sourceOf = (type) => ({ topic: 't', columns: [{ name: 'X', type, role: 'value' }], value: { format: { name } } });
+  const guess = { names: ['X'], partial: [], unseen: [] };
+  const plan = { root: { args: [{ type: before }] } };
+  expect(findTypeFlaw({ source: sourceOf(before) }, sourceOf(now), guess, plan)?.text ?? '').toMatch(text);
+});
+
+it.for([
+  ['int32', 5, 'boolean', true],
+  ['boolean', true, 'int32', 5],
+] as const)('a view follows a column from %s (%s) to %s', ([before, old, after, value]) =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      const orders = new CapturedTopic(await cluster.client(), 'orders');
+      orders.columns = { id: 'int32', paid: before };
+      await orders.upsert({ id: 1, paid: old }, { id: 2, paid: before === 'int32' ? 0 : false });
+      await workers.run('CREATE MATERIALIZED VIEW v AS SELECT * FROM orders;');
+      orders.columns = { id: 'int32', paid: after };
+      await orders.upsert({ id: 1, paid: value });
+      const rows = [
+        [1, value],
+        [2, after === 'int32' ? 0 : false],
+      ];
+      expect(await workers.rows('SELECT * FROM orders ORDER BY id;')).toEqual(rows);
+      await cluster.until(async () => expect(await workers.rows('SELECT * FROM v ORDER BY id;')).toEqual(rows), '1m');
+    },
+    ORDERS,
+  ),
+);

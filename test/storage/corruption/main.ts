@@ -1,5 +1,5 @@
 /**
- * `npx node test/storage/corruption/main.ts --trials N [--seed S]` damages files on one of three replicas under load. It reports what was
+ * `node test/storage/corruption/main.ts --trials N [--seed S]` damages files on one of three replicas under load. It reports what was
  * lost and what was repaired automatically.
  */
 import { parseArgs } from 'node:util';

@@ -1,5 +1,5 @@
 /**
- * Opens many after-crash states from the command line: `npx node test/storage/crash-states/main.ts --states 10000`. With `--holds`, small
+ * Opens many after-crash states from the command line: `node test/storage/crash-states/main.ts --states 10000`. With `--holds`, small
  * tails are held. `--share 1` cuts the power at every operation.
  */
 import { parseArgs } from 'node:util';

@@ -18,18 +18,18 @@ import { type Acknowledged, LOG_SETTINGS, startOf } from './model.ts';
 
 const REPLICAS = 3;
 const HOLDING_REPLICAS = 8;
-const WAL: StorageSettings = { walFileBytes: 32 * 1024, walFiles: 2, splitsSegments: true };
+const WAL: StorageSettings = { walFileBytes: 32 * 1024, walFiles: 2 };
 /** The frames are so small that carrying takes several, and the memory so small that it fills up. */
 const HOLDING: StorageSettings = {
   walFileBytes: 64 * 1024,
   walFiles: 2,
   walMaxFrameBytes: 2_048,
   manyLogs: 0,
+  sharedTailsBytes: 0,
   heldTailsMemory: 40_000,
-  splitsSegments: true,
 };
 /** The shared files fill up too. */
-const SHARING: StorageSettings = { ...HOLDING, sharesFiles: true, heldTailsMemory: 12_000, sharedTailsBytes: 15_000 };
+const SHARING: StorageSettings = { ...HOLDING, heldTailsMemory: 12_000, sharedTailsBytes: 15_000 };
 /** The units in which file systems tear writes: a disk sector and a page. */
 const SECTOR_BYTES = [512, 4096];
 

@@ -14,7 +14,7 @@ const B = groupKey(1);
 const entries = chainOf(4);
 const voted = { term: 1, vote: 3, commit: 4 };
 
-const newFixture = (seed = 1, sharesFiles = true) => new Fixture(seed, { walFileBytes: 2 << 20, walFiles: 2, manyLogs: 0, sharesFiles });
+const newFixture = (seed = 1) => new Fixture(seed, { walFileBytes: 2 << 20, walFiles: 2, manyLogs: 0 });
 
 /** The first log has a directory. Groups A and B come after it, and A has entries. */
 async function started(fixture: Fixture, hasSegments = false): Promise<BrokerStorage> {
@@ -51,13 +51,6 @@ it('thousands of logs are created with a few writes, and opened again without a 
   const storage = await afterPowerCut(fixture);
   expect(storage.groups()).toHaveLength(groups.length + 3);
   expect(await openAll(storage)).toBe(0);
-});
-
-it('below its feature level, every log has a directory', async () => {
-  const fixture = newFixture(1, false);
-  const storage = await fixture.open();
-  for (const group of [A, B]) await storage.openLog(group, SETTINGS, REPLICA);
-  expect([(await fixture.disk.list('data/groups')).length, await fixture.disk.exists('data/owners')]).toEqual([2, false]);
 });
 
 describe.each([false, true])('a listed log (with segments: %s)', (hasSegments) => {

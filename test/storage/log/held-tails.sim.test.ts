@@ -11,7 +11,7 @@ import type { StorageSettings } from '../../../src/storage/storage.ts';
 import { batchesIn, bytesOf, entriesFrom, groupKey, hex, nextEntry } from '../fixture.ts';
 import { ManyLogs, SETTINGS } from './many-logs.ts';
 
-const FEW: StorageSettings = { walFileBytes: 64 * 1024, walFiles: 2, manyLogs: 0 };
+const FEW: StorageSettings = { walFileBytes: 64 * 1024, walFiles: 2, manyLogs: 0, sharedTailsBytes: 0 };
 
 describe('logs with a few records each', () => {
   it('cost no open, write or sync of their own, across recycling and power cuts', async () => {

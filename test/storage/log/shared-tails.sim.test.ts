@@ -15,7 +15,7 @@ import { batchesIn, bytesOf, checksums, entriesFrom, groupKey, hex, nextEntry, R
 import { ManyLogs, SETTINGS } from './many-logs.ts';
 
 /** Each tail leaves the memory within 200 ms. */
-const SHARING: StorageSettings = { walFileBytes: 256 * 1024, walFiles: 2, manyLogs: 0, sharesFiles: true, heldTailsMemory: 0 };
+const SHARING: StorageSettings = { walFileBytes: 256 * 1024, walFiles: 2, manyLogs: 0, heldTailsMemory: 0 };
 
 async function started(count: number, rounds: number, settings: StorageSettings = {}, seed = 1): Promise<ManyLogs> {
   const broker = await new ManyLogs(count, { ...SHARING, ...settings }, seed).start();
@@ -82,7 +82,7 @@ describe('busy logs with small tails', () => {
     await broker.cutPower();
   });
 
-  it.each([{ sharesFiles: false }, { sharedTailsBytes: 0 }])('are written to segments with %o', async (settings) => {
+  it.each([{ sharedTailsBytes: 0 }])('are written to segments with %o', async (settings) => {
     const broker = await started(3, 2, settings);
     expect([await broker.fixture.disk.exists('data/tails'), await versionOf(broker), broker.log(1).writtenIndex]).toEqual([false, 1, 2]);
   });

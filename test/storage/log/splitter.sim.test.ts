@@ -41,13 +41,13 @@ class LargeSegment {
   storage!: BrokerStorage;
   log!: SegmentedLog;
 
-  constructor(kind: Kind, seed: number, splitsSegments: boolean) {
+  constructor(kind: Kind, seed: number) {
     this.kind = kind;
-    this.fixture = new Fixture(seed, { ...smallWal, splitsSegments });
+    this.fixture = new Fixture(seed, smallWal);
   }
 
-  static async filled(kind: Kind, { seed = 1, splitsSegments = true } = {}): Promise<LargeSegment> {
-    const rig = new LargeSegment(kind, seed, splitsSegments);
+  static async filled(kind: Kind, { seed = 1 } = {}): Promise<LargeSegment> {
+    const rig = new LargeSegment(kind, seed);
     await rig.open();
     rig.log.configure({ segmentBytes: 1e6 });
     for (let i = 0; i < 60; i++) rig.add(i % 10 === 3 ? { kind: EntryKind.tombstoneFloor, payload: encodeTombstoneFloor(0) } : {});
@@ -205,13 +205,6 @@ describe.each(KINDS)('the deleted beginning of a segment that is %s', (kind) => 
       expect(rig.log.segmentsOnDisk()[0]?.base.offset).toBeGreaterThan(start - 10);
       await rig.expectIntact(start);
     }
-  });
-
-  it('stays below the feature level', async () => {
-    const rig = await LargeSegment.filled(kind, { splitsSegments: false });
-    await rig.startAt(100);
-    rig.storage.setNearlyFull(true);
-    expect(await rig.log.reclaim()).toBe(0);
   });
 
   it('is freed under readers, who see neither an error nor damage', async () => {

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../src/base/bytes.ts';
 import { arrayOf, avro, enumOf, fixedOf, mapOf, record } from '../../schema/avro/schemas.ts';
 import { nested, refusal, times } from '../../schema/written.ts';
 import { converting } from '../converting.ts';
@@ -31,7 +30,7 @@ describe('Avro as JSON', () => {
     [record('R', JSON.parse('{"__proto__":"int"}')), JSON.parse('{"__proto__":1}'), '02'],
   ])('%j shows %j', (schema, value, digits) => {
     expect(JSON.stringify(codecOf(schema).toJson(bytes(digits)))).toBe(JSON.stringify(value));
-    expect(hex(codecOf(schema).fromJson(value))).toBe(digits);
+    expect(codecOf(schema).fromJson(value).toHex()).toBe(digits);
     expect(codecOf(schema).mismatch(bytes(digits))).toBeUndefined();
   });
 

@@ -1,5 +1,4 @@
 import { describe, expect, test } from 'vitest';
-import { hex } from '../../../src/base/bytes.ts';
 import { parseExact } from '../../../src/base/json/exact.ts';
 import type { ParsedAvro } from '../../../src/schema/avro/format.ts';
 import { avroValues } from '../../../src/values/avro/converter.ts';
@@ -45,7 +44,7 @@ describe('a logical type', () => {
     const converter = of(schema);
     const shown = forms.map((form) => converter.toJson(Buffer.from(digits, 'hex'), { form }));
     expect(shown.slice(0, 2)).toEqual([standard, readable]);
-    expect(forms.map((form, at) => hex(converter.fromJson(shown[at], form)))).toEqual([digits, digits, digits]);
+    expect(forms.map((form, at) => converter.fromJson(shown[at], form).toHex())).toEqual([digits, digits, digits]);
   });
 
   test.each<[unknown, string, unknown]>([
@@ -91,7 +90,7 @@ describe('a logical type', () => {
   });
 
   test('with a form, a text has one meaning', () => {
-    expect((['readable', 'raw'] as const).map((form) => hex(of(decimal(38, 2)).fromJson('10.67', form)))).toEqual([
+    expect((['readable', 'raw'] as const).map((form) => of(decimal(38, 2)).fromJson('10.67', form).toHex())).toEqual([
       '04042b',
       '0a31302e3637',
     ]);

@@ -9,7 +9,6 @@
  *   callee = HMAC(secret, "callee", request, challenge)   The request names the callee, so it cannot be relayed to another broker.
  *   caller = HMAC(secret, "caller", challenge)            No other process accepts it.
  */
-import { toBase64 } from '../../../base/base64.ts';
 import type { Cryptography } from '../../../base/cryptography.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { BrokerId } from '../../../base/ids.ts';
@@ -104,7 +103,7 @@ export class BrokerProof {
   }
 
   #sign(secret: Secret, role: 'hello' | 'callee' | 'caller', ...parts: readonly string[]): string {
-    return toBase64(this.#cryptography.hmac('sha256', secret.reveal(), JSON.stringify([role, ...parts])));
+    return this.#cryptography.hmac('sha256', secret.reveal(), JSON.stringify([role, ...parts])).toBase64();
   }
 
   #isAmong(text: string, others: readonly string[]): boolean {
@@ -113,6 +112,6 @@ export class BrokerProof {
   }
 
   #random(): string {
-    return toBase64(this.#cryptography.randomBytes(RANDOM_BYTES));
+    return this.#cryptography.randomBytes(RANDOM_BYTES).toBase64();
   }
 }

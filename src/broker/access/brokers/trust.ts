@@ -34,7 +34,7 @@ export interface ListenerTrust extends ListenerCertificates {
 /** Another broker's answer to the question of which certificates it trusts. */
 export interface PeerTrust {
   readonly brokerId: BrokerId;
-  /** The certificates that the broker presents and trusts. Undefined if it is down, or runs a release that cannot answer. */
+  /** The certificates that the broker presents and trusts. Undefined if it is down. */
   readonly trust: ListenerTrust | undefined;
 }
 

@@ -3,7 +3,6 @@
  * audit log, and delay the response to a failure.
  */
 import { must } from '../../../base/assert.ts';
-import { toBase64 } from '../../../base/base64.ts';
 import type { Cryptography } from '../../../base/cryptography.ts';
 import type { Environment, Timer } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
@@ -168,7 +167,7 @@ export class LoginChecks {
   #fingerprint({ origin, mechanism }: LoginAttempt, secret: readonly (string | undefined)[]): string {
     const { cryptography } = this.#options;
     this.#fingerprintKey ??= cryptography.randomBytes(32);
-    return toBase64(cryptography.hmac('sha256', this.#fingerprintKey, JSON.stringify([origin.listener, origin.host, mechanism, secret])));
+    return cryptography.hmac('sha256', this.#fingerprintKey, JSON.stringify([origin.listener, origin.host, mechanism, secret])).toBase64();
   }
 
   #remembered(attempt: SaslAttempt, fingerprint: string): Login | undefined {

@@ -3,7 +3,6 @@ import { must } from '../../../base/assert.ts';
 import { fromBase64 } from '../../../base/base64.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { withTimeout } from '../../../base/timeout.ts';
-import { TEAMS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage, MetadataView } from '../../../metadata/image.ts';
 import type { SaslMechanism } from '../../../security/credential.ts';
 import { groupsOf } from '../../../security/groups.ts';
@@ -148,8 +147,7 @@ export class Logins {
   describe(login: Pick<Login, 'principal' | 'claim'>): { principal: string; groups: string[]; stamp: string } {
     const { principal } = login;
     if (!this.#options.security.hasAuthorizer) return { principal, groups: [], stamp: '' };
-    const { security, featureLevel } = this.#image();
-    if (featureLevel < TEAMS_LEVEL) return { principal, groups: [], stamp: '' };
+    const { security } = this.#image();
     return { principal, groups: [...new Set(groupsOf(security, login))].sort(), stamp: createStamp(security, login) };
   }
 

@@ -26,9 +26,8 @@ export class PasswordQueue {
 
   #enqueue(network: string): Promise<void> {
     const turn = Promise.withResolvers<void>();
-    const own = this.#waiting.get(network) ?? [];
+    const own = this.#waiting.getOrInsert(network, []);
     own.push(turn);
-    this.#waiting.set(network, own);
     if (++this.#count > MAX_QUEUED) this.#dropOne(network, own);
     return turn.promise;
   }

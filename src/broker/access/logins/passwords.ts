@@ -1,5 +1,4 @@
 /** Checks passwords against the users in the metadata, those of `sasl.jaas.config`, and delegation tokens. */
-import { toBase64 } from '../../../base/base64.ts';
 import type { Cryptography } from '../../../base/cryptography.ts';
 import type { BrokerId } from '../../../base/ids.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
@@ -104,7 +103,7 @@ export class Passwords {
 
   #tokenPassword(tokenId: string): string | undefined {
     const { security, cryptography } = this.#options;
-    return security.tokens && toBase64(tokenHmac(cryptography, security.tokens.key, tokenId));
+    return security.tokens && tokenHmac(cryptography, security.tokens.key, tokenId).toBase64();
   }
 
   /** Compares hashes, so that the timing does not reveal the length of the correct password. */

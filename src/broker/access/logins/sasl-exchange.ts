@@ -1,6 +1,5 @@
 /** One SASL login, message by message. */
 import { must } from '../../../base/assert.ts';
-import { toBase64 } from '../../../base/base64.ts';
 import type { Cryptography } from '../../../base/cryptography.ts';
 import type { SaslMechanism, ScramMechanism } from '../../../security/credential.ts';
 import { readBearer, readPlain } from '../../../security/sasl.ts';
@@ -73,9 +72,9 @@ async function scram(
   if ((header.actsAs ?? name) !== name) return checks.refuse(attempt, openRefusal('the authorization id is not the user name'));
   const { passwords } = checks;
   const challenge = isToken ? passwords.challengeOfToken(attempt.origin.host, mechanism, name) : passwords.challengeOfUser(mechanism, name);
-  const server = serverFirst(first, toBase64(cryptography.randomBytes(NONCE_BYTES)), challenge);
+  const server = serverFirst(first, cryptography.randomBytes(NONCE_BYTES).toBase64(), challenge);
   const next: SaslStep = async (second) => {
-    const final = readClientFinal(decodeUtf8OrEmpty(second), first, server, toBase64(encoder.encode(header.text)));
+    const final = readClientFinal(decodeUtf8OrEmpty(second), first, server, encoder.encode(header.text).toBase64());
     if (final === undefined) return checks.refuse(attempt, openRefusal('the last SCRAM message is malformed or belongs to another login'));
     let signature = '';
     const login = await checks.check(attempt, async () => {

@@ -4,9 +4,7 @@ import { FlotillaError, messageOf } from '../../../base/errors.ts';
 import type { TopicId } from '../../../base/ids.ts';
 import { SCHEMAS_TOPIC } from '../../../base/internal-topics.ts';
 import { withTimeout } from '../../../base/timeout.ts';
-import { checkLevel } from '../../../controller/operations.ts';
 import type { Controller } from '../../../controller/types.ts';
-import { KAFKA_PARITY_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataView } from '../../../metadata/image.ts';
 import { hasSchemaId, lastSchemaId } from '../../../metadata/schema-ids.ts';
 import type { SchemaId, SchemaIdStore, SchemaRegistry } from '../../../registry/types.ts';
@@ -46,8 +44,7 @@ export class SchemaIds implements SchemaIdStore {
    * missing ids before the topic or its records are deleted.
    */
   async keep(topicId: string, id: SchemaId, signal: AbortSignal): Promise<void> {
-    const { metadata, environment, log } = this.#options;
-    if (metadata.image.featureLevel < KAFKA_PARITY_LEVEL) return;
+    const { environment, log } = this.#options;
     try {
       await withTimeout(environment, CONTROLLER_TIMEOUT_MS, signal, 'saving a schema id', (limited) => this.#record(topicId, id, limited));
     } catch (error) {
@@ -58,7 +55,7 @@ export class SchemaIds implements SchemaIdStore {
 
   /**
    * Records the highest ids that the topic holds, including copied ones and those from earlier releases.
-   * @throws UNSUPPORTED_VERSION below feature level 9, and the errors of the registry's log and of the controller.
+   * @throws The errors of the registry's log and of the controller.
    */
   async keepAll(signal: AbortSignal): Promise<void> {
     const { metadata, environment, openReader } = this.#options;
@@ -84,7 +81,6 @@ export class SchemaIds implements SchemaIdStore {
     const { controller, metadata } = this.#options;
     const kept = { registryTopicId: topicId as TopicId, context, lastId: id };
     if (hasSchemaId(metadata.image.schemaIds, kept)) return;
-    checkLevel(metadata.image, KAFKA_PARITY_LEVEL);
     const { index } = await controller.operate({ type: 'keepSchemaId', ...kept }, { validateOnly: false }, signal);
     await metadata.reached(index, signal);
   }

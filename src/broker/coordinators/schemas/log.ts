@@ -18,7 +18,6 @@ import { type LogPage, type LogPosition, type LogRecord, NO_LOG, type SchemaLog 
 import type { Partitions } from '../../partition/partitions.ts';
 import { type CoordinatorTopic, imageOfTopic } from '../topic.ts';
 import type { SchemasLeader } from './leader.ts';
-import { checkSchemasLevel } from './level.ts';
 
 /** A read ends once it has this many records, because a compressed batch may have millions. */
 const MAX_PAGE_RECORDS = 50_000;
@@ -74,8 +73,7 @@ export class TopicLog implements SchemaLog {
   }
 
   async append(end: LogPosition, records: readonly LogRecord[], signal: AbortSignal): Promise<boolean> {
-    const { metadata, environment, crc32c } = this.#options;
-    checkSchemasLevel(metadata.image, 'The schema registry');
+    const { environment, crc32c } = this.#options;
     const topic = await this.#retried(signal, () => this.#options.topic.ready());
     if (isMirroring(topic)) throw readOnly(topic.mirror.link);
     // If the caller read a different `_schemas` topic (one that was deleted since), or none, return false to make it read again. It may

@@ -6,7 +6,6 @@ import { TRANSACTIONS_TOPIC } from '../../../base/internal-topics.ts';
 import { TransactionCoordinator } from '../../../coordinator/transaction/coordinator.ts';
 import type { AbortCause } from '../../../coordinator/transaction/decisions.ts';
 import type { WriteMarker } from '../../../coordinator/transaction/marker-writer.ts';
-import { TRANSACTIONS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataView } from '../../../metadata/image.ts';
 import type { TransactionConfig } from '../../config/transactions.ts';
 import type { TrustedClock } from '../../time/trusted-clock.ts';
@@ -57,7 +56,7 @@ export class TransactionCoordinators extends ExpiringHost<TransactionCoordinator
     const shared = { environment, log, checksum, wallClockMs: () => clock.stampMs(), maxBytes: MAX_IDS_BYTES, writeMarker, ended, failed };
     const open = (partition: number) => TransactionCoordinator.open({ ...shared, hold, partition });
     super(
-      { topic: TRANSACTIONS_TOPIC, since: TRANSACTIONS_LEVEL, coordinated: 'transactional id', metadata, open },
+      { topic: TRANSACTIONS_TOPIC, coordinated: 'transactional id', metadata, open },
       {
         environment,
         clock,
@@ -79,20 +78,11 @@ export class TransactionCoordinators extends ExpiringHost<TransactionCoordinator
 /** The topic __transaction_state. `config` is read on each use. */
 export function createTransactionsTopic(config: () => TransactionConfig, context: CoordinatorTopicContext): CoordinatorTopic {
   const size = () => ({ partitions: config().topicPartitions, replicas: config().topicReplicas });
-  return new CoordinatorTopic({ name: TRANSACTIONS_TOPIC, coordinated: 'transactions', size, checkLevel: checkTransactionsLevel }, context);
+  return new CoordinatorTopic({ name: TRANSACTIONS_TOPIC, coordinated: 'transactions', size }, context);
 }
 
 /** Checks the length of a transactional id. @throws INVALID_REQUEST. */
 export function checkTransactionalId({ length }: string): void {
   if (length > 0 && length <= MAX_ID_LENGTH) return;
   throw new FlotillaError('INVALID_REQUEST', `A transactional id must have 1 to ${MAX_ID_LENGTH} characters, not ${length}.`);
-}
-
-/** Checks that the feature level supports transactions. @throws UNSUPPORTED_VERSION. */
-export function checkTransactionsLevel(featureLevel: number): void {
-  if (featureLevel >= TRANSACTIONS_LEVEL) return;
-  throw new FlotillaError(
-    'UNSUPPORTED_VERSION',
-    `Transactions need feature level ${TRANSACTIONS_LEVEL}, and the cluster is at ${featureLevel}. When all brokers are upgraded, raise it with flotilla feature upgrade.`,
-  );
 }

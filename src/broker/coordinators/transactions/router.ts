@@ -16,7 +16,7 @@ import type { Marker } from '../../../record/marker.ts';
 import type { Partitions } from '../../partition/partitions.ts';
 import { coordinatingPartition } from '../host.ts';
 import { imageOfTopic } from '../topic.ts';
-import { checkTransactionalId, checkTransactionsLevel } from './coordinators.ts';
+import { checkTransactionalId } from './coordinators.ts';
 import { LeaderSearch } from './leader-search.ts';
 import type { TransactionPeer, Writer } from './peer.ts';
 import type { Routes } from './routes.ts';
@@ -57,7 +57,7 @@ export class TransactionRouter {
 
   /**
    * Asks the coordinator whether the partition is in the producer's transaction, and resolves with its serial.
-   * @throws PRODUCER_FENCED, TRANSACTION_ABORTED, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, INVALID_REQUEST, UNSUPPORTED_VERSION; and
+   * @throws PRODUCER_FENCED, TRANSACTION_ABORTED, INVALID_PRODUCER_ID_MAPPING, INVALID_TXN_STATE, INVALID_REQUEST; and
    *   COORDINATOR_NOT_AVAILABLE, which is retriable.
    */
   async enlist(enlistment: AddOrVerifyPartition, signal?: AbortSignal): Promise<number> {
@@ -122,7 +122,7 @@ export class TransactionRouter {
     signal: AbortSignal | undefined,
     send: (peer: TransactionPeer) => Promise<T>,
   ): Promise<T> {
-    const { environment, metadata } = this.#options;
+    const { environment } = this.#options;
     const deadlineMs = environment.monotonicMs() + FIND_COORDINATOR_MS;
     for (let tries = 0; ; tries++) {
       try {
@@ -130,7 +130,6 @@ export class TransactionRouter {
         return await this.#atLeader(topic, choose(topic.partitions.length), send);
       } catch (error) {
         if (!(error instanceof FlotillaError) || !error.retriable) throw error;
-        checkTransactionsLevel(metadata.image.featureLevel);
         if (environment.monotonicMs() >= deadlineMs || signal?.aborted || this.#stopping.signal.aborted)
           throw new FlotillaError(
             'COORDINATOR_NOT_AVAILABLE',

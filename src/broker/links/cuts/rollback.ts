@@ -33,7 +33,7 @@ export async function findRollbacks(partition: Partition, cut: PartitionCut, end
     const { batches, nextOffset } = await readTransactionalBatches(partition, offset, endOffset);
     for (const { producerId, baseOffset, marker } of batches) {
       if (marker === undefined) {
-        if (!openFrom.has(producerId)) openFrom.set(producerId, baseOffset);
+        openFrom.getOrInsert(producerId, baseOffset);
         continue;
       }
       const isBeyond = marker.outcome === 'commit' && baseOffset >= cut.endOffset;

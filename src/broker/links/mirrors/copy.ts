@@ -1,8 +1,4 @@
-/** Appends the batches of one fetch to a mirror's log, and makes the log's start follow the source's. */
-import { FlotillaError } from '../../../base/errors.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import { stampMaxTimestamp } from '../../../record/batch.ts';
-import { isRollbackMarker } from '../../../record/marker.ts';
 import type { BatchHeader } from '../../../record/types.ts';
 import { pendingCutOf } from '../cuts/limits.ts';
 import { parseSourceBatches, type SourceBatch, UncopyableError } from './batches.ts';
@@ -115,8 +111,6 @@ function appendBatch(context: CopyContext, mirror: Mirror, { header, bytes }: So
   if (nextOffset <= log.endOffset) return;
   if (baseOffset < log.endOffset && bytes !== undefined)
     throw new UncopyableError(`The source has a batch from offset ${baseOffset} to ${nextOffset}, and the copy ends in the middle of it.`);
-  if (header.isControl && bytes !== undefined && isRollbackMarker(bytes) && context.metadata.image.featureLevel < BALANCER_LEVEL)
-    throw new FlotillaError('UNSUPPORTED_VERSION', 'The source has rolled back transactions. To copy that, run flotilla feature upgrade.');
   if (wasCompacted(header, log.endOffset)) mirror.gapAtMs = context.environment.monotonicMs();
   const isNew = log.endOffset === 0;
   const deletedTo = Math.min(baseOffset, sourceStart);

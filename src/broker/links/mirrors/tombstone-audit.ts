@@ -6,7 +6,6 @@
  * is true if the source has a tombstone that the mirror lacks, after the mirror's last record of that key.
  */
 import { throwIfAborted } from '../../../base/abort.ts';
-import { hex } from '../../../base/bytes.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { pause } from '../../../base/pause.ts';
 import type { MirrorContext } from './context.ts';
@@ -84,7 +83,7 @@ export class TombstoneAudit {
 
   #suspect({ key, offset, batch }: LogRecord): void {
     if (key === null || batch.isControl) return;
-    const text = hex(key);
+    const text = key.toHex();
     const known = this.#suspects.get(text);
     if (known === undefined) this.#suspectBytes += text.length + SUSPECT_OVERHEAD_BYTES;
     this.#suspects.set(text, Math.max(offset, known ?? 0));
@@ -100,7 +99,7 @@ export class TombstoneAudit {
     for (let offset = 0; offset < until;) {
       const { records, nextOffset } = await this.#readCommitted(offset);
       for (const { key, value, offset: recordOffset } of records) {
-        const text = key === null ? undefined : hex(key);
+        const text = key === null ? undefined : key.toHex();
         if (text === undefined || !this.#suspects.has(text)) continue;
         if (value !== null && recordOffset <= (this.#suspects.get(text) as number)) stale.set(text, recordOffset);
         else stale.delete(text);

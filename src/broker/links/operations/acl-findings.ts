@@ -129,7 +129,7 @@ function reportOwnRules(round: SyncRound, image: MetadataImage, rights: SourceRi
 
 function reportUserGroups({ security }: MetadataImage, { members }: SourceRights, { copied }: AclPlan): LinkFinding[] {
   const here = new Map<string, Set<string>>();
-  for (const [user, groups] of security.memberships) for (const group of groups) here.set(group, (here.get(group) ?? new Set()).add(user));
+  for (const [user, groups] of security.memberships) for (const group of groups) here.getOrInsertComputed(group, () => new Set()).add(user);
   const differs = (group: string) => {
     const ours = here.get(group) ?? new Set();
     const theirs = members?.get(group) ?? [];

@@ -5,7 +5,6 @@ import { FlotillaError } from '../../../base/errors.ts';
 import { listFew } from '../../../base/format-value.ts';
 import { randomUuid } from '../../../base/ids.ts';
 import type { LinkCheck } from '../../../contracts/links.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import { HIDDEN_SECRET, isMirroring, isSecretLinkKey, type LinkIdentity, type LinkImage } from '../../../metadata/links.ts';
 import type { MetadataRecord } from '../../../metadata/records.ts';
@@ -40,7 +39,7 @@ export async function checkDefinition(supervisor: LinkSupervisor, definition: Li
       'bootstrap.servers names this cluster. Run the command against the cluster that gets the copy.',
     );
   const { image } = context.broker.metadata;
-  // Give a link that does not exist yet an identity at any feature level, so that it owns no topic of a deleted link of the same name.
+  // Give a link that does not exist yet an identity, so that it owns no topic of a deleted link of the same name.
   const { identity } = image.links?.get(definition.name) ?? { identity: newIdentity(context, image) };
   const trial = new RunningLink(context, { ...definition, ...(identity && { identity }), sourceClusterId: clusterId, isSwitched: false });
   return checkLink(trial, signal).finally(() => trial.stop());
@@ -79,7 +78,7 @@ export async function createLink(supervisor: LinkSupervisor, definition: LinkDef
 }
 
 function creationRecords(context: LinkContext, image: MetadataImage, link: LinkImage): MetadataRecord[] {
-  const stored = image.featureLevel >= BALANCER_LEVEL ? { ...link, identity: newIdentity(context, image) } : link;
+  const stored = { ...link, identity: newIdentity(context, image) };
   // Earlier releases left a deleted link's name in its topics.
   return [...disownRecords(image, link.name), { type: 'setLink', link: stored }];
 }

@@ -3,7 +3,6 @@
  * tell that, because each link may add a prefix. Each mirror stores its ancestors, and a Flotilla shows them to the links that copy it.
  */
 import type { TopicId } from '../../../base/ids.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage, TopicImage } from '../../../metadata/image.ts';
 import { isMirroring, type MirrorImage, type TopicAncestor } from '../../../metadata/links.ts';
 import type { MetadataRecord } from '../../../metadata/records.ts';
@@ -30,7 +29,7 @@ export interface TopicLineage {
 export interface SourceLineages {
   /** The topics that began as mirrors of this cluster. */
   readonly origins: ReadonlyMap<string, TopicOrigin>;
-  /** Undefined if the source is Apache Kafka, or a release that does not tell. */
+  /** Undefined if the source is Apache Kafka. */
   readonly lineages: ReadonlyMap<string, TopicLineage> | undefined;
 }
 
@@ -61,9 +60,9 @@ export function closesRing(image: MetadataImage, lineage: TopicLineage | undefin
   return own !== undefined && (lineage?.isMirroring === true || image.topics.has(own.topicId as TopicId));
 }
 
-/** Returns the mirror with the ancestors that the source reports for its topic, if the feature level lets it store them. */
+/** Returns the mirror with the ancestors that the source reports for its topic. */
 export function withAncestors(image: MetadataImage, mirror: MirrorImage, lineage: TopicLineage | undefined): MirrorImage {
-  if (lineage === undefined || image.featureLevel < BALANCER_LEVEL) return mirror;
+  if (lineage === undefined) return mirror;
   // Keep each cluster once. After a reversal, two topics are each other's ancestors, and their lists would otherwise grow for ever.
   const seen = new Set([image.clusterId, mirror.sourceClusterId]);
   const ancestors: TopicAncestor[] = [];

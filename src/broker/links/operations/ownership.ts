@@ -3,7 +3,7 @@
  * them for its own, it would never copy them, and its promotion would succeed without their newer records.
  *
  * Two things prevent that. A link has an id, which its topics carry. And the topics of a deleted link lose its name, which also works for
- * links without an id, and for brokers of earlier releases, which compare only names.
+ * links without an id.
  */
 import type { MetadataImage, TopicImage } from '../../../metadata/image.ts';
 import type { LinkImage, MirrorImage } from '../../../metadata/links.ts';

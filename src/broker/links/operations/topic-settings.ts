@@ -133,9 +133,7 @@ class NotedSettings {
   readonly #topics = new Map<string, string[]>();
 
   add(setting: string, topic: string): void {
-    const topics = this.#topics.get(setting) ?? [];
-    topics.push(topic);
-    this.#topics.set(setting, topics);
+    this.#topics.getOrInsert(setting, []).push(topic);
   }
 
   named(): string[] {

@@ -84,9 +84,7 @@ export class VerifyHost {
   #rateOf(name: string): ByteRateLimiter {
     const ofPuller = this.#mirrors.pullerOf(name)?.rate;
     if (ofPuller !== undefined) return ofPuller;
-    const rate = this.#rates.get(name) ?? new ByteRateLimiter(() => this.#evenShareOf(name));
-    this.#rates.set(name, rate);
-    return rate;
+    return this.#rates.getOrInsertComputed(name, () => new ByteRateLimiter(() => this.#evenShareOf(name)));
   }
 
   #evenShareOf(name: string): number {

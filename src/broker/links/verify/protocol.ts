@@ -54,7 +54,7 @@ export interface LocalOffsetsRequest {
   readonly topicIds: string[];
 }
 
-/** One broker of this cluster, which may be the caller itself. A broker of an earlier release rejects with UNSUPPORTED_VERSION. */
+/** One broker of this cluster, which may be the caller itself. */
 export interface VerifyPeer {
   /** Resolves within a few seconds with the progress of the request's partitions, in their order. */
   compare(request: CompareRequest, signal: AbortSignal): Promise<PartitionProgress[]>;

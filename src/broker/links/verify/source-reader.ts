@@ -82,8 +82,7 @@ export class SourceReader {
 
   async #fetch(location: SourceLocation, offset: number, maxBytes: number): Promise<LogChunk> {
     const { environment } = this.#context;
-    const fetcher = this.#fetchers.get(location.leader) ?? this.#shared.source.openFetcher(location.leader);
-    this.#fetchers.set(location.leader, fetcher);
+    const fetcher = this.#fetchers.getOrInsertComputed(location.leader, () => this.#shared.source.openFetcher(location.leader));
     await this.#awaitRate();
     const [fetched] = await fetcher.fetch([{ ...location, offset }], { maxBytes, maxWaitMs: MAX_WAIT_MS }, this.#signal);
     if (fetched === undefined) throw sourceFailure('The source does not answer for the partition.');

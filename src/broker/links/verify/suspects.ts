@@ -81,9 +81,7 @@ export class Suspects {
     // Kafka's cleaner drops a record without a key, which was written before the topic became compacted.
     if (record.key === null) return;
     const suspect = { offset, holder, key: hashOfKey(record.key), isTombstone: record.value === null };
-    const ofKey = this.#byKey.get(suspect.key);
-    if (ofKey === undefined) this.#byKey.set(suspect.key, [suspect]);
-    else ofKey.push(suspect);
+    this.#byKey.getOrInsert(suspect.key, []).push(suspect);
     this.#held++;
     if (!batch.isTransactional) return;
     this.#transactionOf(holder, record).suspects.push(suspect);

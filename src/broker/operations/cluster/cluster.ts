@@ -2,7 +2,6 @@
 
 import type { BrokerId, ClusterId, TopicId } from '../../../base/ids.ts';
 import type { MoveReason } from '../../../base/move-reasons.ts';
-import { moveReasonOf } from '../../../controller/reassignment.ts';
 import type { ControllerHint, Operation, Reassignment } from '../../../controller/types.ts';
 import type { BrokerRegistration, MetadataImage, QuorumRecovery } from '../../../metadata/image.ts';
 import type { Action } from '../../access/authorization/actions.ts';
@@ -125,7 +124,7 @@ function ongoingReassignments(image: MetadataImage, topicId: TopicId): readonly 
     const { partition, replicas, target } = moving;
     if (topic === undefined || target === undefined) return [];
     const brokersOf = (all: typeof replicas) => all.map(({ brokerId }) => brokerId);
-    const reason = moveReasonOf(image, moving);
+    const reason = moving.target?.reason;
     return [{ topic: topic.name, topicId, partition, replicas: brokersOf(replicas), target: brokersOf(target.replicas), reason }];
   });
 }

@@ -7,11 +7,9 @@ import { formatGroupName } from '../../../base/group-name.ts';
 import type { ReplicaId } from '../../../base/ids.ts';
 import type { RestoreReport } from '../../../contracts/restore.ts';
 import { formatLostRecords, type LostRecords } from '../../../contracts/tiers.ts';
-import { checkLevel } from '../../../controller/operations.ts';
 import { checkGeneration, checkStuck, findPartition } from '../../../controller/partition-recovery.ts';
 import { hasHealthyMajority } from '../../../controller/replica-health.ts';
 import type { RecoverPartition, RestartSurvey } from '../../../controller/types.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { PartitionImage, TopicImage } from '../../../metadata/image.ts';
 import { awaitedBackupOf, type PartitionBackup } from '../../../metadata/restarts.ts';
 import { backupPartitionKey } from '../../remote/backup/format.ts';
@@ -55,7 +53,6 @@ export async function restorePartition(
   broker.authorizer.require(call.caller, 'recover-partition');
   sources.checkStore();
   const { image } = broker.metadata;
-  checkLevel(image, BALANCER_LEVEL);
   const { topic, partition, what } = findPartition(image, request);
   const reason = reasonAgainstRestore(topic);
   if (reason !== undefined)

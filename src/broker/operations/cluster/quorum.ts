@@ -5,7 +5,7 @@ import { type ControllerContext, controllerFor } from '../decisions.ts';
 
 /**
  * Returns every replica's progress in the metadata log, as the leader sees it. Kafka: DescribeQuorum.
- * @throws CLUSTER_AUTHORIZATION_FAILED, REQUEST_TIMED_OUT, UNSUPPORTED_VERSION (the leader runs an earlier release).
+ * @throws CLUSTER_AUTHORIZATION_FAILED, REQUEST_TIMED_OUT.
  */
 export async function describeQuorum(context: ControllerContext, call: Call): Promise<QuorumStatus> {
   context.broker.authorizer.require(call.caller, 'describe-quorum');

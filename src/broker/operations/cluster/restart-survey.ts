@@ -5,13 +5,11 @@
 import { FlotillaError, sentenceOf } from '../../../base/errors.ts';
 import { type BrokerId, encodeGroupKey, type ReplicaId, type TopicId } from '../../../base/ids.ts';
 import { isObjectUnreadable, RemoteStorageError } from '../../../base/object-store.ts';
-import { checkLevel } from '../../../controller/operations.ts';
 import { findPartition } from '../../../controller/partition-recovery.ts';
 import { MAX_PLAUSIBLE_OFFSET } from '../../../controller/partition-restart.ts';
 import type { RecoverPartition, RestartSurvey } from '../../../controller/types.ts';
 import type { CommittedOffset } from '../../../coordinator/group/state/image.ts';
 import { partitionKey } from '../../../coordinator/group/state/partition-key.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import { namedReplicas, type TopicImage } from '../../../metadata/image.ts';
 import { awaitedBackupOf } from '../../../metadata/restarts.ts';
 import type { BackupName } from '../../../metadata/restores.ts';
@@ -50,14 +48,13 @@ const NOTHING_KNOWN: RestartSurvey = { knownEndOffset: 0, bucketEndOffset: 0, un
 
 /**
  * Finds out what remains of a lost partition before it is restarted empty, by asking every live broker and the object store.
- * @throws CLUSTER_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REQUEST (the bucket
- * cannot be read), BROKER_NOT_AVAILABLE, and the errors of a call to another broker.
+ * @throws CLUSTER_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, UNKNOWN_TOPIC_ID, INVALID_REQUEST (the bucket cannot be read),
+ * BROKER_NOT_AVAILABLE, and the errors of a call to another broker.
  */
 export async function surveyPartition(context: SurveyContext, call: Call, request: RecoverPartition): Promise<RestartSurvey> {
   const { broker } = context;
   broker.authorizer.require(call.caller, 'recover-partition');
   const { image } = broker.metadata;
-  checkLevel(image, BALANCER_LEVEL);
   const { topic, partition, what } = findPartition(image, request);
   // The partition is already in a later generation, so the request is a retry or is out of date. Skip the checks, because the controller
   // restarts nothing in either case.

@@ -66,8 +66,7 @@ export interface SettingChange {
  * Changes settings, atomically per resource. Kafka: IncrementalAlterConfigs. A concurrent change does not lose an appended item.
  * Errors per resource: UNKNOWN_TOPIC_OR_PARTITION, INVALID_CONFIG (for a topic or group: an unknown key, an invalid value, or `append` to
  * what is not a list), INVALID_REQUEST (the same cases for a broker or the cluster, as in Kafka, or a duplicate key or resource, a missing
- * value, or an unknown broker), UNSUPPORTED_VERSION (broker settings below feature level 3, group settings below 9), NOT_CONTROLLER,
- * REQUEST_TIMED_OUT.
+ * value, or an unknown broker), NOT_CONTROLLER, REQUEST_TIMED_OUT.
  */
 export function alterResources(
   context: SettingsContext,

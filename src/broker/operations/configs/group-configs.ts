@@ -4,11 +4,9 @@ import { FlotillaError } from '../../../base/errors.ts';
 import type { SetGroupConfigs } from '../../../controller/types.ts';
 import { groupConfigWith, validateGroupSettings } from '../../config/group-settings.ts';
 import type { GroupConfig } from '../../config/groups.ts';
-import { limitKeys } from '../../config/queue-limits.ts';
 import { checkGroupId } from '../../coordinators/groups/operations/group-input.ts';
 import { DEAD_LETTER_TOPIC } from '../../queues/operations/dead-letter-rights.ts';
 import { deadLetterTopic } from '../../queues/operations/dead-letter-topic.ts';
-import { checkJobsLevel } from '../../queues/operations/level.ts';
 import type { BrokerContext } from '../context.ts';
 
 /** The settings that apply to the group now. */
@@ -26,7 +24,6 @@ export function checkConfiguredGroup(groupId: string): void {
 export function checkGroupConfigs({ config, metadata }: BrokerContext, { groupId, configs, before }: SetGroupConfigs): void {
   checkConfiguredGroup(groupId);
   validateGroupSettings(new Map(Object.entries(configs)), new Map(Object.entries(before)), config.groups, config.queues);
-  if (limitKeys.some(({ key }) => configs[key] !== undefined)) checkJobsLevel({ metadata }, 'Limits of queues');
   const topic = configs[DEAD_LETTER_TOPIC]?.trim();
   if (topic && configs[DEAD_LETTER_TOPIC] !== before[DEAD_LETTER_TOPIC]) deadLetterTopic({ config, metadata }, topic);
 }

@@ -27,9 +27,7 @@ const MAX_OF_A_KIND = 1_000;
 /** Lists the flaws that the caller may see. The caller must have the right to describe the cluster. */
 export function flawsOf(broker: BrokerContext, caller: Caller): Flaw[] {
   const { config, metadata, authorizer } = broker;
-  const rows = protectedTopics.filter(
-    (row) => row.isInUse(config, metadata.image) && authorizer.allows(caller, 'describe-topic', row.name),
-  );
+  const rows = protectedTopics.filter((row) => row.isInUse(config) && authorizer.allows(caller, 'describe-topic', row.name));
   const ofKind = (kind: Flaw['kind'], details: readonly string[]) => details.slice(0, MAX_OF_A_KIND).map((detail) => ({ kind, detail }));
   const ofTopics = rows.flatMap((row) => {
     const topic = imageOfTopic(metadata.image, row.name);

@@ -45,9 +45,7 @@ export function loadedTopics(partitions: Iterable<Partition>, hotKeys: Pick<HotK
     if (!partition.isLeader) continue;
     const rates = partition.load.rates();
     if (rates.producedBytes < 1) continue;
-    const known = topics.get(partition.topicId);
-    if (known === undefined) topics.set(partition.topicId, [{ partition, rates }]);
-    else known.push({ partition, rates });
+    topics.getOrInsert(partition.topicId, []).push({ partition, rates });
   }
   const loads = [...topics].map(([topicId, led]) => {
     led.sort((a, b) => b.rates.producedBytes - a.rates.producedBytes);

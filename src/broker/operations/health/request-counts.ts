@@ -33,7 +33,7 @@ export class RequestCounts {
     if (known !== undefined) return known;
     const counts = new MethodCounts();
     this.methods.set(`${parent.name}/${name}`, counts);
-    this.#byService.set(parent.name, (this.#byService.get(parent.name) ?? new Map()).set(name, counts));
+    this.#byService.getOrInsertComputed(parent.name, () => new Map()).set(name, counts);
     return counts;
   }
 }

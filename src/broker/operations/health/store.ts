@@ -12,7 +12,6 @@ import {
   type StoreReport,
   sumOfTiers,
 } from '../../../contracts/tiers.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { BrokerConfig } from '../../config/config.ts';
 import type { Partition } from '../../partition/partition.ts';
 import { backupPartitionKey } from '../../remote/backup/format.ts';
@@ -154,7 +153,7 @@ function* restorablePartitions(
   isVisible: IsVisible,
 ): Generator<StoreProblemItem> {
   const newest = status?.newest;
-  if (newest === undefined || metadata.image.featureLevel < BALANCER_LEVEL) return;
+  if (newest === undefined) return;
   for (const lost of findLostPartitions(metadata.image))
     if (isVisible(lost.topic) && newest.partitions.has(backupPartitionKey(lost))) yield [RESTORABLE_KIND, () => formatGroupName(lost)];
 }

@@ -4,7 +4,6 @@ import { release, retain } from '../../../base/counted-buffers.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { TopicId } from '../../../base/ids.ts';
 import { partitionKey } from '../../../coordinator/group/state/partition-key.ts';
-import { JOBS_LEVEL, QUEUES_LEVEL } from '../../../metadata/feature-levels.ts';
 import { mayBeSharedProducerId } from '../../../metadata/producer-ids.ts';
 import { topicTarget } from '../../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../../access/caller.ts';
@@ -162,7 +161,7 @@ export class Appends {
   }
 
   #propose(request: AppendRequest, topicId: TopicId, bytes: Uint8Array, admitted: AdmittedBatch): Promise<ProduceResult> {
-    const { environment, requests, partitions, validator, metadata } = this.#context;
+    const { environment, requests, partitions, validator } = this.#context;
     const { records, acks, leaderEpoch, mayContinue } = request;
     const sinceMs = environment.monotonicMs();
     const deadlineMs = sinceMs + timeoutOf(this.#context, request);
@@ -176,19 +175,9 @@ export class Appends {
       const batch = records instanceof Uint8Array ? records : this.#plain.build(records, partition.maxMessageBytes);
       this.throttle.take(this.caller, 'producer_byte_rate', batch.length);
       const enlist = request.transactionalId === '' ? undefined : this.#enlistOf(request, topicId);
-      const hasQueues = metadata.image.featureLevel >= QUEUES_LEVEL;
-      const idClock = metadata.image.featureLevel >= JOBS_LEVEL ? this.#context.steadyClock : undefined;
+      const idClock = this.#context.steadyClock;
       const mayBeSharedId = this.#mayBeSharedId;
-      produced = validator.produce(partition, batch, {
-        acks,
-        leaderEpoch,
-        deadlineMs,
-        enlist,
-        mayContinue,
-        mayBeSharedId,
-        hasQueues,
-        idClock,
-      });
+      produced = validator.produce(partition, batch, { acks, leaderEpoch, deadlineMs, enlist, mayContinue, mayBeSharedId, idClock });
     } catch (error) {
       return this.#refused(bytes, admitted, error);
     }

@@ -35,7 +35,7 @@ export interface NewAcls extends ChangeBatch<Acl> {
 /**
  * Adds ACLs. Adding one that already exists is not an error. If it is a rule for a user group that an earlier release stored, adding it
  * confirms it and puts it in force.
- * @throws CLUSTER_AUTHORIZATION_FAILED, and the errors of changeSecurity. Errors per item: INVALID_REQUEST, UNSUPPORTED_VERSION.
+ * @throws CLUSTER_AUTHORIZATION_FAILED, and the errors of changeSecurity. Errors per item: INVALID_REQUEST.
  */
 export async function createAcls(context: ControllerContext, call: Call, batch: NewAcls): Promise<CommittedChange<ItemOutcomes>> {
   context.broker.authorizer.require(call.caller, 'alter-acls');

@@ -4,13 +4,11 @@
  */
 import type { Cryptography } from '../../../base/cryptography.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { checkLevel } from '../../../controller/operations.ts';
 import { checkChangeCount, securityRecords } from '../../../controller/security.ts';
 import { checkSecurityRecord } from '../../../controller/security-policy.ts';
 import type { ChangeSecurity, Controller } from '../../../controller/types.ts';
-import { SECURITY_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
-import { levelOfRecord, type SecurityRecord, withoutSecrets } from '../../../metadata/security-records.ts';
+import { type SecurityRecord, withoutSecrets } from '../../../metadata/security-records.ts';
 import type { Call } from '../call.ts';
 import { type ControllerContext, decide } from '../decisions.ts';
 import { remainingAdministrator } from './last-administrator.ts';
@@ -65,7 +63,7 @@ const auditNames: Readonly<Record<SecurityRecord['type'], string>> = {
 /**
  * Plans a change, commits it and audits it. Resolves once it is in effect on this broker. `plan` sees every change that any broker
  * acknowledged before the call.
- * @throws The errors of `plan`, securityRecords and remainingAdministrator, UNSUPPORTED_VERSION below feature level 5, REQUEST_TIMED_OUT.
+ * @throws The errors of `plan`, securityRecords and remainingAdministrator, and REQUEST_TIMED_OUT.
  */
 export function changeSecurity<Result>(
   context: ControllerContext,
@@ -99,11 +97,7 @@ export function changeEach<Item>(
 ): Promise<CommittedChange<ItemOutcomes>> {
   checkChangeCount(items.length);
   const checked = (records: readonly SecurityRecord[]) => {
-    for (const record of records) {
-      // Check the feature level here. The controller checks it too, but a controller of an earlier release could not even read the request.
-      checkLevel(context.broker.metadata.image, levelOfRecord(record));
-      checkSecurityRecord(record);
-    }
+    for (const record of records) checkSecurityRecord(record);
     return records;
   };
   return changeSecurity(context, call, { what, validateOnly }, (security) => {
@@ -151,13 +145,7 @@ async function currentSecurity(
   controller: Controller,
   signal: AbortSignal,
 ): Promise<SecurityImage> {
-  try {
-    const { index } = await controller.operate({ type: 'changeSecurity', changes: [] }, { validateOnly: true }, signal);
-    await metadata.reached(index, signal);
-    return metadata.image.security;
-  } catch (error) {
-    // Explain the missing feature level, because a controller of an earlier release reports only that it does not know the operation.
-    if (error instanceof FlotillaError && error.code === 'UNSUPPORTED_VERSION') checkLevel(metadata.image, SECURITY_LEVEL);
-    throw error;
-  }
+  const { index } = await controller.operate({ type: 'changeSecurity', changes: [] }, { validateOnly: true }, signal);
+  await metadata.reached(index, signal);
+  return metadata.image.security;
 }

@@ -2,7 +2,6 @@
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/format-value.ts';
 import { checkPrincipal } from '../../../controller/security-policy.ts';
-import { TEAMS_LEVEL } from '../../../metadata/feature-levels.ts';
 import { type AccessDecision, type AccessRequest, CLUSTER_NAME } from '../../../security/acl.ts';
 import { addressBytes, plainAddress } from '../../../security/address.ts';
 import { claimedGroups, groupsOf, type HeldClaim, isGroup } from '../../../security/groups.ts';
@@ -25,7 +24,7 @@ export interface AccessAnswer extends AccessDecision {
   readonly ownerState: 'present' | 'removed' | 'unknown';
   /** An opaque value that identifies the user as of now, so that a later check can detect a removal. Empty unless `hasGrants` is true. */
   readonly stamp: string;
-  /** True if ACLs on secrets, paths and cloud identities apply. That needs an authorizer and feature level 13. */
+  /** True if ACLs on secrets, paths and cloud identities apply. That needs an authorizer. */
   readonly hasGrants: boolean;
 }
 
@@ -35,7 +34,7 @@ export interface AccessAnswer extends AccessDecision {
  */
 export function checkAccess(broker: BrokerContext, caller: Caller, question: AccessQuestion | FlotillaError): AccessAnswer {
   const { authorizer } = broker;
-  const { security, featureLevel } = broker.metadata.image;
+  const { security } = broker.metadata.image;
   if (question instanceof FlotillaError || !isOwn(broker, caller, question)) authorizer.require(caller, 'describe-acls');
   if (question instanceof FlotillaError) throw question;
   const { principal, host, operation, resourceType } = question;
@@ -45,7 +44,7 @@ export function checkAccess(broker: BrokerContext, caller: Caller, question: Acc
   const who = { principal, host: plainAddress(host), claim: claimOf(caller, question) };
   const resourceName = resourceType === 'cluster' ? CLUSTER_NAME : question.resourceName;
   const decision = authorizer.decideRequest({ ...who, operation, resourceType, resourceName });
-  if (!authorizer.isEnforced || featureLevel < TEAMS_LEVEL) return { ...decision, ownerState: 'present', stamp: '', hasGrants: false };
+  if (!authorizer.isEnforced) return { ...decision, ownerState: 'present', stamp: '', hasGrants: false };
   return {
     ...decision,
     group: decidingGroup(broker, principal, decision),

@@ -4,7 +4,6 @@
  */
 import { FlotillaError } from '../../../base/errors.ts';
 import { pause } from '../../../base/pause.ts';
-import { TEAMS_LEVEL } from '../../../metadata/feature-levels.ts';
 import { type Claim, claimKey } from '../../../security/groups.ts';
 import { withCallTimeout } from '../call.ts';
 import type { ControllerContext } from '../decisions.ts';
@@ -29,7 +28,7 @@ export class ClaimRecorder {
   /** Queues the groups that a verified token claims for storage, if the token is newer than the user's known one and its groups differ. */
   readonly seen = (user: string, claim: Claim): void => {
     const { authorizer, metadata } = this.#context.broker;
-    if (!authorizer.isEnforced || metadata.image.featureLevel < TEAMS_LEVEL || this.#stopping.signal.aborted) return;
+    if (!authorizer.isEnforced || this.#stopping.signal.aborted) return;
     const known = this.#waiting.get(user) ?? metadata.image.security.claims.get(user);
     if (claim.issuedMs <= (known?.issuedMs ?? 0) || claimKey(known) === claimKey(claim) || this.#waiting.size >= MAX_WAITING) return;
     this.#waiting.set(user, claim);

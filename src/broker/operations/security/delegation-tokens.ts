@@ -2,10 +2,8 @@
  * Creates, renews, expires and describes delegation tokens (KIP-48, KIP-373). Times come from the clock of the broker that gets the
  * request.
  */
-import { toBase64 } from '../../../base/base64.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { passwordsOf } from '../../../controller/security.ts';
-import { TEAMS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
 import type { SecurityRecord } from '../../../metadata/security-records.ts';
 import { type DelegationToken, tokenHmac } from '../../../security/delegation-token.ts';
@@ -61,8 +59,7 @@ export class DelegationTokens {
     const times = { issuedMs, expiresMs: Math.min(maxExpiresMs, issuedMs + settings.expiryMs), maxExpiresMs };
     const token = { tokenId: this.#newId(), owner, requester, renewers, ...times };
     const changes: SecurityRecord[] = [{ type: 'addToken', token }];
-    if (owner === requester && typeof claim === 'object' && broker.metadata.image.featureLevel >= TEAMS_LEVEL)
-      changes.push({ type: 'setTokenClaim', tokenId: token.tokenId, claim });
+    if (owner === requester && typeof claim === 'object') changes.push({ type: 'setTokenClaim', tokenId: token.tokenId, claim });
     await changeSecurity(this.#context, call, { what: 'creating a delegation token' }, () => ({
       changes,
       requiredUsers,
@@ -154,7 +151,7 @@ export class DelegationTokens {
    * option.
    */
   #newId(): string {
-    return toBase64(this.#context.cryptography.randomBytes(18)).slice(0, 22).replaceAll('+', 'p').replaceAll('/', 's');
+    return this.#context.cryptography.randomBytes(18).toBase64().slice(0, 22).replaceAll('+', 'p').replaceAll('/', 's');
   }
 
   #nowMs(): number {

@@ -1,7 +1,6 @@
 /** `flotilla.initial.users`: the first users of a cluster. They are added once, so a restart never brings back a user or a password. */
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
 import { checkSecurityRecord } from '../../../controller/security-policy.ts';
-import { SECURITY_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { SecurityRecord } from '../../../metadata/security-records.ts';
 import type { SecurityConfig } from '../../config/security.ts';
@@ -12,9 +11,9 @@ import type { ControllerContext } from '../decisions.ts';
 
 const RETRY_MS = 1_000;
 
-/** Reports whether the broker has initial users that the cluster can accept but has not added yet. */
-export function awaitsInitialUsers({ initialUsers }: SecurityConfig, { featureLevel, security }: MetadataImage): boolean {
-  return initialUsers.size > 0 && featureLevel >= SECURITY_LEVEL && !security.hadUsers;
+/** Reports whether the broker has initial users that the cluster has not added yet. */
+export function awaitsInitialUsers({ initialUsers }: SecurityConfig, { security }: MetadataImage): boolean {
+  return initialUsers.size > 0 && !security.hadUsers;
 }
 
 export class InitialUsers {
@@ -44,17 +43,12 @@ export class InitialUsers {
 
   /**
    * Adds the initial users if they are due, and resolves when clients can log in. Call this once the broker has joined and its metadata is
-   * current. Below feature level 5 it resolves immediately, and the users are added after the upgrade.
+   * current.
    * @throws ABORTED.
    */
   async settle(signal: AbortSignal): Promise<void> {
-    const { metadata, log } = this.#context.broker;
-    const { featureLevel, security } = metadata.image;
-    if (this.#changes.length === 0 || security.hadUsers || signal.aborted) return;
-    if (featureLevel < SECURITY_LEVEL) {
-      const advice = 'The users are added after the upgrade. Run flotilla feature upgrade on a listener that needs no password.';
-      log.warn('initial-users.waiting', { featureLevel, needed: SECURITY_LEVEL, advice });
-    }
+    const { metadata } = this.#context.broker;
+    if (this.#changes.length === 0 || metadata.image.security.hadUsers || signal.aborted) return;
     this.#task.runNow();
     this.#unsubscribe = metadata.subscribe(() => this.#task.reschedule());
     await this.present(signal);

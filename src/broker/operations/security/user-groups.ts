@@ -37,7 +37,7 @@ export function listUserGroups({ authorizer, metadata }: BrokerContext, caller: 
 
 /**
  * Adds and removes members of a group.
- * @throws CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST, UNSUPPORTED_VERSION, and the errors of changeSecurity.
+ * @throws CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST, and the errors of changeSecurity.
  */
 export async function alterUserGroup(context: ControllerContext, call: Call, change: MemberChange): Promise<CommittedChange<ItemOutcomes>> {
   context.broker.authorizer.require(call.caller, 'alter-users');

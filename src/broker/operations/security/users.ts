@@ -67,7 +67,7 @@ export async function alterUsers(
 
 /**
  * Revokes a user, which stops everything that runs in the user's name, such as connectors and queries. It works however that user logs in.
- * @throws CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST, UNSUPPORTED_VERSION, and the errors of changeSecurity.
+ * @throws CLUSTER_AUTHORIZATION_FAILED, INVALID_REQUEST, and the errors of changeSecurity.
  */
 export async function revokeUser(context: SecurityContext, call: Call, name: string): Promise<CommittedChange<ItemOutcomes>> {
   context.broker.authorizer.require(call.caller, 'alter-users');

@@ -114,7 +114,7 @@ function linkSettingsFor({ metadata }: GuardContext, topic: TopicImage | undefin
 
 function rowInUse(broker: GuardContext, name: string): ProtectedTopic | undefined {
   const row = protectedTopic(name);
-  return row?.isInUse(broker.config, broker.metadata.image) ? row : undefined;
+  return row?.isInUse(broker.config) ? row : undefined;
 }
 
 function guardedRow(broker: GuardContext, name: string, call?: GuardedCall): ProtectedTopic | undefined {

@@ -18,8 +18,7 @@ export class PermitClients {
 
   join(gate: Gate): PermitClient {
     const { groupId } = gate.queue;
-    const client = this.#clients.get(groupId) ?? new PermitClient(this.options, groupId);
-    this.#clients.set(groupId, client);
+    const client = this.#clients.getOrInsertComputed(groupId, () => new PermitClient(this.options, groupId));
     client.gates.add(gate);
     return client;
   }

@@ -76,7 +76,7 @@ export async function runAtLeaders({ broker, host, others }: CommandContext, com
     const { partition, offsets } = target;
     try {
       const { here, there } = findLeader(broker, { topicId, partition }, call);
-      if (here === undefined) elsewhere.set(there, [...(elsewhere.get(there) ?? []), target]);
+      if (here === undefined) elsewhere.getOrInsert(there, []).push(target);
       else run([target], async ({ signal }) => [{ partition, ...(await runHere(host, here, command, offsets, signal)) }]);
     } catch (error) {
       results.push(Promise.resolve([{ partition, error: failureOf(broker, error) }]));

@@ -7,7 +7,6 @@ import { commandLine, quotedCommand } from '../../../base/command-line.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { grantAdvice } from '../../../base/grant-advice.ts';
 import type { SetGroupConfigs } from '../../../controller/types.ts';
-import { TEAMS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
 import { selectsAcl } from '../../../security/acl-filter.ts';
 import { groupPrincipal, groupsOf } from '../../../security/groups.ts';
@@ -46,7 +45,7 @@ export function withOwners(
   // A forwarded change keeps the owners that the forwarding broker recorded. The caller here is that broker and not the user, and on a
   // PLAINTEXT listener it would appear as anonymous.
   if (forwarded || caller.principal === BROKER) return change;
-  if (!hasOwners(context)) return { ...change, owners: {} };
+  if (!context.authorizer.isEnforced) return { ...change, owners: {} };
   const { authorizer, metadata } = context;
   const { configs, before } = change;
   const target = configs[DEAD_LETTER_TOPIC]?.trim();
@@ -65,7 +64,7 @@ export function withOwners(
  * @throws TOPIC_AUTHORIZATION_FAILED with the command that fixes it, INVALID_UPDATE_VERSION.
  */
 export function checkCopy(context: Context, route: DeadLetterRoute): void {
-  if (!hasOwners(context)) return;
+  if (!context.authorizer.isEnforced) return;
   const { groupId, target, hasContent } = route;
   const { groupConfigs, security } = context.metadata.image;
   const configs = groupConfigs.get(groupId) ?? new Map<string, string>();
@@ -88,16 +87,12 @@ export function checkCopy(context: Context, route: DeadLetterRoute): void {
  * made before owners were recorded, or while no authorizer was enabled.
  */
 export function groupsWithoutOwner(context: Context): string[] {
-  if (!hasOwners(context)) return [];
+  if (!context.authorizer.isEnforced) return [];
   const { groupConfigs, security } = context.metadata.image;
   return [...groupConfigs].flatMap(([groupId, configs]) => {
     const keys = keysInUse(configs);
     return keys.includes(DEAD_LETTER_TOPIC) && keys.some((key) => !security.settingOwners.get(groupId)?.has(key)) ? groupId : [];
   });
-}
-
-function hasOwners({ authorizer, metadata }: Context): boolean {
-  return authorizer.isEnforced && metadata.image.featureLevel >= TEAMS_LEVEL;
 }
 
 function keysInUse(configs: ReadonlyMap<string, string>): string[] {

@@ -12,7 +12,6 @@ import type { HeldLock } from '../locks.ts';
 import type { Outcome, Queue } from '../queue.ts';
 import type { AcquireRequest, Delivery } from '../selection.ts';
 import { type CommandContext, runAtLeaders } from './commands.ts';
-import { checkQueuesLevel } from './level.ts';
 
 export type { AcquireRequest, Delivery, Outcome, Queue };
 
@@ -41,14 +40,13 @@ export class Deliveries {
   }
 
   /**
-   * Checks the caller's permission, the group id and the feature level. Call it first for each request.
-   * @throws GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, UNSUPPORTED_VERSION.
+   * Checks the caller's permission and the group id. Call it first for each request.
+   * @throws GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID.
    */
   admit({ groupId, caller }: Worker): void {
     const { broker } = this.#context;
     broker.authorizer.require(caller, 'work-in-queue', groupId);
     checkNamedGroup(groupId);
-    checkQueuesLevel(broker);
   }
 
   readsCommitted(groupId: string): boolean {

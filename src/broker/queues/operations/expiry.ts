@@ -9,7 +9,6 @@ import { isInternal } from '../../../base/internal-topics.ts';
 import { withTimeout } from '../../../base/timeout.ts';
 import type { GroupCoordinator } from '../../../coordinator/group/coordinator.ts';
 import { type IdleQueue, isStillIdle } from '../../../coordinator/group/share/idle-queues.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
 import { mirroredUntilMs } from '../../../metadata/links.ts';
 import { imageOfTopic } from '../../coordinators/topic.ts';
@@ -93,8 +92,7 @@ export class QueueExpiry {
   }
 
   async #round(): Promise<void> {
-    const { broker, coordinators, clock } = this.#context;
-    if (broker.metadata.image.featureLevel < BALANCER_LEVEL) return;
+    const { coordinators, clock } = this.#context;
     const due: { readonly coordinator: GroupCoordinator; readonly queue: IdleQueue }[] = [];
     for (const coordinator of [...coordinators.active()]) {
       const nowMs = clock.nowMs();

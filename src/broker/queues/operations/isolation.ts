@@ -4,7 +4,6 @@
  */
 import { FlotillaError } from '../../../base/errors.ts';
 import { MAX_CONFIGURED_GROUPS } from '../../../controller/group-configs.ts';
-import { JOBS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { ControllerContext } from '../../operations/decisions.ts';
 import type { Isolation } from '../../partition/partition.ts';
 
@@ -40,12 +39,11 @@ export function isolationEpochOf({ broker }: Context, groupId: string): string |
 export function storeIsolation(context: Context, groupId: string, level: Isolation, signal: AbortSignal): Promise<void> {
   const leftEpoch = isolationEpochOf(context, groupId);
   return changeSettings(context, groupId, signal, (before) => {
-    const { groupConfigs, featureLevel, index } = context.broker.metadata.image;
+    const { groupConfigs, index } = context.broker.metadata.image;
     const isLeft = leftEpoch !== undefined && before[ISOLATION_EPOCH] === leftEpoch;
     if (ISOLATION in before && !isLeft) return undefined;
     if (!groupConfigs.has(groupId) && groupConfigs.size >= MAX_ISOLATED_GROUPS) return undefined;
-    // Stores the epoch only from the jobs feature level on, because a controller of an earlier release would refuse that key.
-    return { ...before, [ISOLATION]: level, ...(featureLevel >= JOBS_LEVEL && { [ISOLATION_EPOCH]: String(index) }) };
+    return { ...before, [ISOLATION]: level, [ISOLATION_EPOCH]: String(index) };
   });
 }
 

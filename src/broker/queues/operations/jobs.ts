@@ -9,7 +9,6 @@ import type { QueueContext } from '../context.ts';
 import { type ChangedJob, cancelJob, type DescribedJob, describeJob, rescheduleJob } from '../ids/jobs.ts';
 import { type JobList, type JobQuery, type ListedState, listJobs } from '../job-lists.ts';
 import type { CommandContext } from './commands.ts';
-import { checkJobsLevel, checkQueuesLevel } from './level.ts';
 
 const MAX_LISTED = 1_000;
 
@@ -25,8 +24,8 @@ export interface JobName extends NamedPartition {
 
 /**
  * Describes, lists, cancels and reschedules jobs, after checking the caller's permissions. Every method can fail with
- * TOPIC_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION, INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER,
- * OFFSET_NOT_AVAILABLE, REQUEST_TIMED_OUT or ABORTED.
+ * TOPIC_AUTHORIZATION_FAILED, INVALID_REQUEST, UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE, REQUEST_TIMED_OUT
+ * or ABORTED.
  */
 export class JobOperations {
   readonly #context: CommandContext;
@@ -60,7 +59,6 @@ export class JobOperations {
     broker.authorizer.require(call.caller, 'fetch-offsets', query.groupId);
     broker.authorizer.require(call.caller, 'fetch', query.topic);
     checkNamedGroup(query.groupId);
-    checkQueuesLevel(broker);
     if (!Number.isSafeInteger(query.fromOffset)) throw invalid('An offset must be an integer.');
     const limit = Math.min(query.limit, MAX_LISTED);
     return this.#atLeader('looks', query, call, (context, signal) => listJobs(context, state, { ...query, limit }, signal));
@@ -69,7 +67,6 @@ export class JobOperations {
   #admit(action: Action, { topic, jobId }: JobName, { caller }: Call): void {
     const { broker } = this.#context;
     broker.authorizer.require(caller, action, topic);
-    checkJobsLevel(broker, 'Job ids');
     if (!isValidJobId(jobId)) throw invalid(`job_id must have 1 to ${MAX_JOB_ID_BYTES} bytes.`);
   }
 

@@ -23,7 +23,6 @@ import { until } from '../../time/image-wait.ts';
 import type { QueueHost } from '../host.ts';
 import { type CountLocks, GroupLimiter } from '../limits/group-limiter.ts';
 import { type LimitPeer, type LockReport, PERMIT_MS, type Sender } from '../limits/protocol.ts';
-import { checkJobsLevel } from './level.ts';
 
 /**
  * The timeouts for counting a group's locks. A leader waits up to COUNT_MS for a slow partition, and then answers with the counts of its
@@ -89,7 +88,7 @@ export class LimitOperations implements LimitPeer {
   /**
    * Resolves once the group's limits, as of `metadataIndex` in the metadata log, are in force at every present and future leader of the
    * group's partitions.
-   * @throws GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, UNSUPPORTED_VERSION, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT.
+   * @throws GROUP_AUTHORIZATION_FAILED, INVALID_GROUP_ID, NOT_COORDINATOR, NOT_LEADER_OR_FOLLOWER, REQUEST_TIMED_OUT.
    */
   async enforce(groupId: string, metadataIndex: number, call: Call): Promise<{ readonly hasNoQueue: boolean }> {
     const { broker, coordinators } = this.#context;
@@ -97,7 +96,6 @@ export class LimitOperations implements LimitPeer {
     checkNamedGroup(groupId);
     return withCallTimeout(broker, call, `enforcing the limits of group ${groupId}`, async ({ signal }) => {
       await awaitMetadata(broker, metadataIndex, signal);
-      checkJobsLevel(broker, 'Limits of queues');
       if (this.#limitsOf(groupId) === undefined) return { hasNoQueue: false };
       const topics = await coordinators.of(groupId).read(({ shareGroups }) => shareGroups?.get(groupId)?.topics ?? []);
       const partitions = partitionsOf(this.#existing(topics));
@@ -136,7 +134,6 @@ export class LimitOperations implements LimitPeer {
   countLocks: LimitPeer['countLocks'] = async (request, signal) => {
     const { broker, host } = this.#context;
     await this.#reached(request.metadataVersion, signal);
-    checkJobsLevel(broker, 'Limits of queues');
     checkNamedGroup(request.groupId);
     const reports: LockReport[] = [];
     const count = async (key: string, own: AbortSignal) => {

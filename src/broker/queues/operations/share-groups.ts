@@ -14,7 +14,7 @@ import {
 } from '../../../coordinator/group/share/coordinator.ts';
 import type { IdleQueue } from '../../../coordinator/group/share/idle-queues.ts';
 import type { ShareGroup, ShareMember } from '../../../coordinator/group/share/image.ts';
-import { BALANCER_LEVEL, SAFE_DEFAULTS_LEVEL } from '../../../metadata/feature-levels.ts';
+import { SAFE_DEFAULTS_LEVEL } from '../../../metadata/feature-levels.ts';
 import { isMirroring } from '../../../metadata/links.ts';
 import type { Action } from '../../access/authorization/actions.ts';
 import type { GroupCoordinators } from '../../coordinators/groups/coordinators.ts';
@@ -29,7 +29,6 @@ import { type CommandContext, type CommandResult, type QueueCommand, runAtLeader
 import { MAX_HOLDER_LENGTH } from './deliveries.ts';
 import { startAtEnds } from './first-start.ts';
 import { hasIsolation, isolationEpochOf, removeIsolation, storeIsolation } from './isolation.ts';
-import { checkQueuesLevel } from './level.ts';
 import type { ExtendContext, RelistRequest } from './unattended.ts';
 
 export type { AssignedTopic, ShareGroup, ShareMember };
@@ -59,8 +58,7 @@ const rights: Readonly<Record<QueueCommand['type'], readonly [Action, Action]>> 
 
 /**
  * Serves the requests on share groups, after checking the caller's permissions. Every method can fail with GROUP_AUTHORIZATION_FAILED,
- * TOPIC_AUTHORIZATION_FAILED, INVALID_GROUP_ID, UNSUPPORTED_VERSION, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, REQUEST_TIMED_OUT or
- * ABORTED.
+ * TOPIC_AUTHORIZATION_FAILED, INVALID_GROUP_ID, NOT_COORDINATOR, COORDINATOR_LOAD_IN_PROGRESS, REQUEST_TIMED_OUT or ABORTED.
  */
 export class ShareGroupOperations {
   readonly #context: Context;
@@ -191,7 +189,6 @@ export class ShareGroupOperations {
     broker.authorizer.require(call.caller, rights[type][0], groupId);
     broker.authorizer.require(call.caller, rights[type][1], topic);
     checkNamedGroup(groupId);
-    checkQueuesLevel(broker);
     const mayRead = broker.authorizer.allows(call.caller, 'fetch', topic);
     const shown = (results: readonly CommandResult[]) => (mayRead ? results : results.map(withoutMessages));
     if (call.forwarded) return { results: shown(await runAtLeaders(this.#context, command, call)) };
@@ -245,8 +242,6 @@ export class ShareGroupOperations {
    */
   async #deleteExpired(command: QueueCommand, call: Call): Promise<CommandResult[] | undefined> {
     const { groupId, topic } = command;
-    const { image } = this.#context.broker.metadata;
-    if (image.featureLevel < BALANCER_LEVEL) return undefined;
     const group = await this.#atCoordinator(groupId, call, (coordinator) =>
       coordinator.read(({ shareGroups }) => shareGroups?.get(groupId)),
     );
@@ -291,7 +286,7 @@ export class ShareGroupOperations {
     const { broker } = this.#context;
     const isSet = hasIsolation(broker, groupId);
     if (isSet && isolationEpochOf(this.#context, groupId) === undefined) return;
-    // The default is stored only below the level of safe defaults, because a leader of an earlier release assumes read_uncommitted.
+    // The default is stored only below the level of safe defaults, because a leader of the previous release assumes read_uncommitted.
     if (!isSet && named === undefined && broker.metadata.image.featureLevel >= SAFE_DEFAULTS_LEVEL) return;
     let exists: boolean;
     do {
@@ -303,13 +298,12 @@ export class ShareGroupOperations {
     await withCallTimeout(broker, call, `joining group ${groupId}`, ({ signal }) => storeIsolation(this.#context, groupId, level, signal));
   }
 
-  /** Checks a worker's permissions, the group id and the feature level. Returns the topics, validated and sorted. */
+  /** Checks a worker's permissions and the group id. Returns the topics, validated and sorted. */
   #admit(groupId: string, topics: readonly string[] | undefined, { caller }: Call): readonly string[] | undefined {
     const { broker } = this.#context;
     broker.authorizer.require(caller, 'work-in-queue', groupId);
     for (const topic of topics ?? []) broker.authorizer.check(caller, 'subscribe', topic);
     checkNamedGroup(groupId);
-    checkQueuesLevel(broker);
     return topics && validateSubscription({ topics, pattern: '', assignor: '', userData: new Uint8Array() }).topics;
   }
 

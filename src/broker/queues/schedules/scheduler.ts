@@ -233,8 +233,9 @@ export class Scheduler {
       }
       const throughMs = Math.min(nowMs, (sentSpans.find(([fromMs]) => fromMs > tickMs)?.[0] ?? NEVER) - 1);
       const key = `${keyOf(settings.timing)} ${settings.missed} ${nowMs - tickMs} ${nowMs - throughMs}`;
-      const ticks = decided.get(key) ?? dueTicks(calendarOf(settings.timing), settings.missed, tickMs, throughMs, nowMs);
-      decided.set(key, ticks);
+      const ticks = decided.getOrInsertComputed(key, () =>
+        dueTicks(calendarOf(settings.timing), settings.missed, tickMs, throughMs, nowMs),
+      );
       if (ticks.ticks.length === 0) this.#skipTo(schedule, throughMs, ticks.skipped);
       else {
         const batch = batches.get(partition) ?? new TickBatch(crc32c, this.#sender.maxBytesOf(partition), nowMs);

@@ -5,7 +5,6 @@ import { exponentialMs } from '../../../base/backoff.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { Semaphore } from '../../../base/semaphore.ts';
 import { withTimeout } from '../../../base/timeout.ts';
-import { TIERS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { Replica } from '../../../raft/types.ts';
 import { checkEncryption } from '../../config/backup-encryption.ts';
 import { isBeingRestored } from '../../partition/seeding.ts';
@@ -120,7 +119,7 @@ export class Backups {
   /**
    * Makes a backup that begins after this call, and verifies it. A full backup reuses no pack, and is verified by downloading all its
    * records. The signal ends only the wait.
-   * @throws NOT_CONTROLLER, INVALID_CONFIG, UNSUPPORTED_VERSION, and the errors of a round.
+   * @throws NOT_CONTROLLER, INVALID_CONFIG, and the errors of a round.
    */
   create(isFull: boolean, signal: AbortSignal): Promise<BackupSummary & { readonly verification: BackupVerification }> {
     const makeAndVerify = async () => {
@@ -232,7 +231,6 @@ export class Backups {
   async #run(tenure: ControllerTenure, request: BackupRequest | undefined): Promise<void> {
     const { metadata, config, store, log } = this.#options;
     const { series } = tenure;
-    checkLevel(metadata.image.featureLevel);
     await series.refresh(request?.isFull === true);
     checkEncryption({ remote: config(), store }, metadata.image, series.newest !== undefined);
     if (request === undefined && this.#isEmpty(tenure)) return;
@@ -281,11 +279,10 @@ export class Backups {
   }
 
   async #expireIfDue(): Promise<void> {
-    const { leading, metadata, environment, clock, horizon, config, log, failureOf } = this.#options;
+    const { leading, environment, clock, horizon, config, log, failureOf } = this.#options;
     const regularMs = config().deleteDelayMs * DELAY_PRECISION;
     const waitMs = this.#expiryFailure === undefined ? regularMs : Math.min(regularMs, EXPIRY_RETRY_MS);
-    if (leading() === undefined || metadata.image.featureLevel < TIERS_LEVEL || environment.monotonicMs() - this.#expiredMs < waitMs)
-      return;
+    if (leading() === undefined || environment.monotonicMs() - this.#expiredMs < waitMs) return;
     const nowMs = clock.nowMs();
     if (nowMs === undefined || !horizon.isSoleWriter) return;
     try {
@@ -301,15 +298,6 @@ export class Backups {
     }
     this.#expiredMs = environment.monotonicMs();
   }
-}
-
-function checkLevel(featureLevel: number): void {
-  if (featureLevel >= TIERS_LEVEL) return;
-  const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
-  throw new FlotillaError(
-    'UNSUPPORTED_VERSION',
-    `Backups need feature level ${TIERS_LEVEL}, and the cluster is at ${featureLevel}. ${advice}`,
-  );
 }
 
 export function notController(): FlotillaError {

@@ -28,7 +28,7 @@ export function findExcludedTopics(sources: ExclusionSources): Map<TopicId, Excl
   for (const topic of image.topics.values()) {
     const deciding = topic.configs.has(BACKUP_ENABLE) ? [topic.configs] : defaultsOfLeaders(defaults, topic);
     const isBackedUp = deciding.every((values) => keepsInBackups(values.get(BACKUP_ENABLE)));
-    if (isExcludedFromBackups(topic.name, isBackedUp, image.featureLevel)) excluded.set(topic.topicId, describeExcluded(sources, topic));
+    if (isExcludedFromBackups(topic.name, isBackedUp)) excluded.set(topic.topicId, describeExcluded(sources, topic));
   }
   return excluded;
 }

@@ -9,7 +9,6 @@
 
 import { concurrently } from '../../../base/concurrently.ts';
 import { isObjectLost, isObjectUnreadable } from '../../../base/object-store.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import { awaitedBackupIds } from '../../partition/seeding.ts';
 import { type BackupWithMarkers, listBackupsWithMarkers, putMarker } from '../backup-listing.ts';
 import { expireDamageMarkers } from '../damage-markers.ts';
@@ -115,7 +114,7 @@ async function planExpiry(
   const lent = candidates.length === 0 ? new Set() : await findLentBackups(context, candidates, staying);
   const expired = new Set(candidates.filter(({ id }) => !lent.has(id)));
   const unmarked = old.filter((backup) => !expired.has(backup) && !backup.isKept && !staleSources.includes(backup));
-  return { expired, toMark: image.featureLevel >= BALANCER_LEVEL ? unmarked : [] };
+  return { expired, toMark: unmarked };
 }
 
 /**

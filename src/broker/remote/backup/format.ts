@@ -5,7 +5,7 @@
  *   the root:   one block with u8 version, varint timeMs, varint featureLevel, varint topics, varint partitions, the names of all packs
  *               that the backup needs, the ranges of the metadata's checkpoint, the ranges of a table, entries that replace the table's,
  *               varint stale partitions, for each: uuid topicId, varint partition, varint sinceMs, string reason
- *               Version 1 ends there. Version 2, from feature level 17, continues with the defaults and the excluded topics.
+ *               Version 1 ends there. Version 2 continues with the defaults and the excluded topics.
  *   defaults:   varint count, for each: varint brokers, a varint id for each, varint settings, for each: string key, string value
  *   excluded:   varint count, for each: uuid topicId, varint partitions, a varint endOffset for each, the names of its queue groups
  *   a table:    the names of its packs, and entries. Those of topics that the metadata lacks do not count.
@@ -112,7 +112,7 @@ export interface BackupRoot {
   /** The partitions' entries that have changed since `table` was written. They override the entries in the table. */
   readonly changes: readonly PartitionEntry[];
   readonly stale: readonly StalePartition[];
-  /** Absent from a backup that was made below feature level 17, which has a root of version 1. */
+  /** Absent from a root of version 1. */
   readonly defaults?: readonly RecordedDefaults[];
   /** The topics that have no entries, and do not count in `topics` and `partitions`. Absent if `defaults` is. */
   readonly excluded?: readonly ExcludedTopic[];
@@ -131,19 +131,16 @@ export function packsOf(packRanges: readonly PackRange[]): string[] {
   return [...new Set(packRanges.map(({ pack }) => pack))];
 }
 
-export function encodeRoot(root: BackupRoot): Uint8Array {
-  const version = root.defaults === undefined ? FIRST_VERSION : DEFAULTS_VERSION;
-  const w = new ByteWriter().u8(version).varint(root.timeMs).varint(root.featureLevel).varint(root.topics).varint(root.partitions);
+export function encodeRoot(root: Required<BackupRoot>): Uint8Array {
+  const w = new ByteWriter().u8(DEFAULTS_VERSION).varint(root.timeMs).varint(root.featureLevel).varint(root.topics).varint(root.partitions);
   const numbers = writeNames(w, root.packs);
   writePackRanges(w, root.metadata, numbers);
   writePackRanges(w, root.table, numbers);
   writeEntries(w, root.changes, numbers);
   w.varint(root.stale.length);
   for (const { topicId, partition, sinceMs, reason } of root.stale) w.uuid(topicId).varint(partition).varint(sinceMs).string(reason);
-  if (root.defaults !== undefined) {
-    writeDefaults(w, root.defaults);
-    writeExcludedTopics(w, root.excluded ?? []);
-  }
+  writeDefaults(w, root.defaults);
+  writeExcludedTopics(w, root.excluded);
   return w.finish();
 }
 

@@ -172,10 +172,10 @@ export class CutParticipant {
 
   /** Captures a partition for the backup. Returns the size of the state that it had to encode, which is 0 if the partition is unchanged. */
   #capture({ fingerprints, captured, changed }: LocalCut, partition: Partition): number {
-    const { pauses, metadata } = this.#options;
+    const { pauses } = this.#options;
     const id = backupPartitionKey(partition);
     const bounds = captureBounds(partition, pauses);
-    const isExcluded = isExcludedFromBackups(partition.topic, partition.isBackedUp, metadata.image.featureLevel);
+    const isExcluded = isExcludedFromBackups(partition.topic, partition.isBackedUp);
     const isChanged = !isExcluded && fingerprints[id] !== fingerprintOf(bounds);
     const taken = isChanged ? capturePartition(partition, bounds, pauses) : undefined;
     if (taken !== undefined) changed.set(id, taken);

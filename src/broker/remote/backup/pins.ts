@@ -3,8 +3,6 @@ import { FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/format-value.ts';
 import { isObjectUnreadable } from '../../../base/object-store.ts';
 import type { LostRecords } from '../../../contracts/tiers.ts';
-import { checkLevel } from '../../../controller/operations.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import { listBackupsWithMarkers, putMarker } from '../backup-listing.ts';
 import { markerKey, timeOfId } from '../keys.ts';
 import type { BackupContext } from './context.ts';
@@ -34,12 +32,10 @@ export interface PinnedBackupCheck {
 
 /**
  * Writes or deletes a backup's pin. No expiry may run at the same time.
- * @throws RESOURCE_NOT_FOUND, UNSUPPORTED_VERSION, INVALID_CONFIG (the backups are another cluster's), and the errors of Bucket.
+ * @throws RESOURCE_NOT_FOUND, INVALID_CONFIG (the backups are another cluster's), and the errors of Bucket.
  */
 export async function setPin(context: PinContext, id: string, isPinned: boolean): Promise<PinChange> {
-  const { clusterId, buckets, metadata, signal } = context;
-  // A controller of an earlier release would ignore the pin, and delete the backup.
-  checkLevel(metadata.image, BALANCER_LEVEL);
+  const { clusterId, buckets, signal } = context;
   const backups = await listBackupsWithMarkers(buckets.own, clusterId, signal);
   const backup = backups.find((each) => each.id === id);
   if (backup === undefined)

@@ -2,7 +2,6 @@
 import { isInternal, isWorkersOwn } from '../../../base/internal-topics.ts';
 import { isObjectUnreadable } from '../../../base/object-store.ts';
 import { encodeImage } from '../../../metadata/checkpoint.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage, TopicImage } from '../../../metadata/image.ts';
 import { backupKey, backupsFolder, packKey, parseBackupId, timeOfId } from '../keys.ts';
 import { fingerprintOf } from './capture.ts';
@@ -152,7 +151,7 @@ export class BackupSeries implements PreviousBackup {
     const packs = packsOf([...metadata, ...table, ...[...entries, ...drafts.values()].flatMap(packRangesOf)]);
     const topics = userTopicsOf(image).filter(({ topicId }) => !excluded.has(topicId));
     const counts = { topics: topics.length, partitions: topics.reduce((sum, { partitions }) => sum + partitions.length, 0) };
-    const settings = image.featureLevel >= BALANCER_LEVEL && { defaults, excluded: [...excluded.values()] };
+    const settings = { defaults, excluded: [...excluded.values()] };
     const root = { timeMs, featureLevel: image.featureLevel, ...counts, packs, metadata, table, changes, stale, ...settings };
     const object = buckets.own.writer(backupKey(clusterId, id));
     object.add(encodeRoot(root));

@@ -3,7 +3,6 @@ import { abortable } from '../../../base/abort.ts';
 import { exponentialMs } from '../../../base/backoff.ts';
 import { isObjectUnreadable } from '../../../base/object-store.ts';
 import { Semaphore } from '../../../base/semaphore.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { BackupContext } from './context.ts';
 import { auditAtLeaders } from './requested-audits.ts';
 import type { BackupSeries } from './series.ts';
@@ -143,7 +142,7 @@ export class BackupVerifier {
   /** A failure here is not reported, because the second check shows what is still wrong. */
   async #auditPartitions(partitions: readonly string[]): Promise<void> {
     const { buckets, callPeer, metadata, failureOf, signal } = this.#context;
-    if (metadata.image.featureLevel < BALANCER_LEVEL || partitions.length === 0) return;
+    if (partitions.length === 0) return;
     const request = { partitions, accept: [], damagedKeys: [...buckets.damaged] };
     await auditAtLeaders(callPeer, metadata.image, request, { signal, timeoutMs: AUDIT_TIMEOUT_MS }).catch(failureOf);
   }

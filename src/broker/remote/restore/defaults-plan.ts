@@ -7,10 +7,8 @@ import { listFew } from '../../../base/format-value.ts';
 import type { BrokerId, TopicId } from '../../../base/ids.ts';
 import { isInternal, isSystemTopic } from '../../../base/internal-topics.ts';
 import { BACKUP_ENABLE } from '../../../contracts/restore.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
-import type { MetadataImage, TopicImage } from '../../../metadata/image.ts';
+import type { TopicImage } from '../../../metadata/image.ts';
 import { type DefaultValues, GROUP_DEFAULT_KEYS } from '../../config/default-values.ts';
-import { checkValuesLevel } from '../../config/parity-values.ts';
 import { protectedTopic } from '../../config/protected-topics.ts';
 import { tieringKeys } from '../../config/remote.ts';
 import { topicRows } from '../../config/topic-config.ts';
@@ -35,7 +33,6 @@ export interface BrokerDefaults {
 
 /** The defaults that restored topics will meet in this cluster. */
 export interface ClusterDefaults {
-  readonly featureLevel: number;
   /** One for each running broker. */
   readonly brokers: readonly BrokerDefaults[];
   /** The brokers that are down, whose defaults are unknown. */
@@ -86,12 +83,12 @@ function planTopic(backup: StoredBackup, topic: TopicImage, here: ClusterDefault
   const compacts = /compact/i.test(topic.configs.get(POLICY) ?? values.get(POLICY) ?? '');
   const added = new Map<string, string>();
   for (const [key, value] of values) {
-    if (!hasEffect(topic.name, key, compacts, here)) continue;
+    if (!hasEffect(topic.name, key, compacts)) continue;
     if (disputed.includes(key)) remark(`The old leaders had different defaults for ${key}. The restore takes ${key}=${value}.`);
     if (key === MAX_MESSAGE_BYTES && here.brokers.some(({ largestBatchBytes }) => largestBatchBytes < Number(value)))
       remark(`${key} was ${value}, and these brokers accept only smaller batches. Raise flotilla.wal.file.bytes to twice that.`);
     if (here.brokers.every((broker) => isSameAsDefault(broker, key, value))) continue;
-    const problem = findProblem(key, value, here);
+    const problem = findProblem(key, value);
     if (problem === undefined) added.set(key, value);
     else remark(`${key} was ${value}, and now has this cluster's default. ${problem}`);
   }
@@ -102,8 +99,8 @@ function planTopic(backup: StoredBackup, topic: TopicImage, here: ClusterDefault
 }
 
 /** Returns false for a key whose default cannot change how the topic behaves, or which the brokers enforce for it anyway. */
-function hasEffect(topic: string, key: string, compacts: boolean, { featureLevel }: ClusterDefaults): boolean {
-  if (key === BACKUP_ENABLE) return !isSystemTopic(topic) && featureLevel >= BALANCER_LEVEL;
+function hasEffect(topic: string, key: string, compacts: boolean): boolean {
+  if (key === BACKUP_ENABLE) return !isSystemTopic(topic);
   if (compacts && tieringKeys.some((row) => row.key === key)) return false;
   return !protectedTopic(topic)?.settings.some((needed) => needed.key === key && !needed.mustBeSet);
 }
@@ -114,12 +111,11 @@ function isSameAsDefault({ values, largestBatchBytes }: BrokerDefaults, key: str
 }
 
 /** Returns why a topic of this cluster cannot have the setting, or undefined if it can. */
-function findProblem(key: string, value: string, { featureLevel }: Pick<MetadataImage, 'featureLevel'>): string | undefined {
+function findProblem(key: string, value: string): string | undefined {
   const row = topicRows.find((each) => each.key === key);
   if (row === undefined) return 'This release has no such setting.';
   try {
     parseConfigValue(row, value);
-    checkValuesLevel(featureLevel, [[key, value]]);
     return undefined;
   } catch (error) {
     if (error instanceof FlotillaError) return error.message;
@@ -140,7 +136,7 @@ function keepTieredRecords(topic: TopicImage, former: DefaultValues, added: Map<
 }
 
 function unrecordedDefaultsNote(here: ClusterDefaults): string {
-  return `The backup was made below feature level ${BALANCER_LEVEL}, so it lacks the defaults in the old brokers' files. All other settings that a topic did not set itself now come from this cluster's files, and so do ${describeDefaults(here, GROUP_DEFAULT_KEYS)}. If the old files differed, correct the settings now.`;
+  return `The backup was made by an earlier release, so it lacks the defaults in the old brokers' files. All other settings that a topic did not set itself now come from this cluster's files, and so do ${describeDefaults(here, GROUP_DEFAULT_KEYS)}. If the old files differed, correct the settings now.`;
 }
 
 function describeDefaults({ brokers }: ClusterDefaults, keys: readonly string[]): string {

@@ -9,7 +9,6 @@ import { FlotillaError } from '../../../base/errors.ts';
 import type { TopicId } from '../../../base/ids.ts';
 import { RemoteStorageError } from '../../../base/object-store.ts';
 import type { QuorumController } from '../../../controller/controller.ts';
-import { TIERS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage, MetadataView, TopicImage } from '../../../metadata/image.ts';
 import type { MetadataRecord } from '../../../metadata/records.ts';
 import type { Tombstone, TopicFolder } from '../../../metadata/restores.ts';
@@ -31,7 +30,6 @@ export function foldersOf({ clusterId }: MetadataImage, { topicId, source }: Top
 
 /** Returns the metadata records that leave a tombstone for a topic that is being deleted. For a cluster that has a store. */
 export function tombstoneRecords(image: MetadataImage, topic: TopicImage, atMs: number): MetadataRecord[] {
-  if (image.featureLevel < TIERS_LEVEL) return [];
   const { topicId, name, source } = topic;
   return [
     {

@@ -1,6 +1,5 @@
 /** Decides when a partition's leader audits its objects, and acts on what an audit finds. */
 import { randomBelow } from '../../../base/environment.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import { clipRanges, type LostRange, mergeRanges, overlaps } from '../lost-ranges.ts';
 import { type AuditResult, auditObjects, deleteAbandoned, type LostRow } from './audit.ts';
 import type { ManifestWriter } from './manifest-writer.ts';
@@ -47,8 +46,6 @@ export class Auditor {
   readonly #context: AuditorContext;
   readonly #writer: ManifestWriter;
   readonly #onRewind: () => void;
-  /** The unreadable ranges. Below feature level 17, the manifest cannot keep them. */
-  #lost: readonly LostRange[] = [];
   #running: AuditPass | undefined;
   #requested: AuditPass | undefined;
   /** When the last pass ended, in monotonic milliseconds. A new auditor pretends a random time, which spreads the partitions' audits. */
@@ -139,12 +136,7 @@ export class Auditor {
   }
 
   get #knownLoss(): readonly LostRange[] {
-    const { tiered, logStartOffset } = this.#writer.partition;
-    return this.#canStoreLoss ? tiered.lostRanges : clipRanges(this.#lost, logStartOffset, END);
-  }
-
-  get #canStoreLoss(): boolean {
-    return this.#writer.context.metadata.image.featureLevel >= BALANCER_LEVEL;
+    return this.#writer.partition.tiered.lostRanges;
   }
 
   /** Reads the newest object once per term, to notice that the broker has another store or other keys. */
@@ -213,8 +205,7 @@ export class Auditor {
     const all = [...clipRanges(before, 0, from), ...clipRanges(lost, from, until), ...clipRanges(before, until, END)];
     const after = mergeRanges(clipRanges(all, logStartOffset, remote?.endOffset ?? 0));
     if (JSON.stringify(after) === JSON.stringify(before)) return;
-    if (this.#canStoreLoss) await this.#writer.commit({ lost: after });
-    this.#lost = after;
+    await this.#writer.commit({ lost: after });
     this.#context.lossChanged();
   }
 

@@ -1,7 +1,6 @@
 /** Makes a restored partition independent of the folders that it was restored from. */
 import { exponentialMs } from '../../../base/backoff.ts';
 import type { OldStoreUse } from '../../../contracts/tiers.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { RemoteTier } from '../../../storage/log/remote-tier.ts';
 import { DamagedBlockError } from '../blocks.ts';
 import { clusterUrl } from '../folder-kinds.ts';
@@ -46,10 +45,9 @@ export class Copier {
   }
 
   get isDue(): boolean {
-    const { environment, metadata } = this.#writer.context;
+    const { environment } = this.#writer.context;
     const manifest = this.#dependentManifest;
-    if (manifest === undefined || metadata.image.featureLevel < BALANCER_LEVEL || environment.monotonicMs() < this.#resumeAtMs)
-      return false;
+    if (manifest === undefined || environment.monotonicMs() < this.#resumeAtMs) return false;
     const [oldest] = manifest.rows;
     const mayHaveExpired = oldest === undefined || this.#writer.kindOf(oldest.folder) === 'own';
     return mayHaveExpired || this.#foreignFolders(manifest).some((folder) => this.#isCopied(folder));

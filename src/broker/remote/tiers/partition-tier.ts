@@ -38,8 +38,8 @@ export function isUploaded({ tiering, compaction }: Partition, hasBackups: boole
 }
 
 /** Returns true if backups are on, and include the partition's topic. */
-export function isInBackups({ topic, isBackedUp }: Partition, { config, metadata }: Pick<TierContext, 'config' | 'metadata'>): boolean {
-  return config().backupIntervalMs > 0 && !isExcludedFromBackups(topic, isBackedUp, metadata.image.featureLevel);
+export function isInBackups({ topic, isBackedUp }: Partition, { config }: Pick<TierContext, 'config'>): boolean {
+  return config().backupIntervalMs > 0 && !isExcludedFromBackups(topic, isBackedUp);
 }
 
 /**

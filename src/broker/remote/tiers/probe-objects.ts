@@ -2,9 +2,9 @@
  * Writes and reads probes, the small objects by which a broker shows that it uses a store. A probe has two text blocks: the broker's
  * directory id, a space and its incarnation; and a random id of its process.
  *
- * Each broker overwrites one probe with a fixed key, which is the only one that older releases read. A store with a retention policy
- * refuses that. The broker then adds a numbered probe, and the probe with the highest number stands in for the overwritten one. A process
- * adds one only while the highest is not its own, so the store gains one object for each start, unless two processes run as one broker.
+ * Each broker overwrites one probe with a fixed key. A store with a retention policy refuses that. The broker then adds a numbered probe,
+ * and the probe with the highest number stands in for the overwritten one. A process adds one only while the highest is not its own, so the
+ * store gains one object for each start, unless two processes run as one broker.
  */
 import { isSameBytes } from '../../../base/bytes.ts';
 import type { Environment } from '../../../base/environment.ts';

@@ -5,7 +5,6 @@ import { FlotillaError } from '../../../base/errors.ts';
 import { isInternal } from '../../../base/internal-topics.ts';
 import { RemoteStorageError } from '../../../base/object-store.ts';
 import type { OldStoreUse } from '../../../contracts/tiers.ts';
-import { TIERS_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { Partition } from '../../partition/partition.ts';
 import { PeriodicTask } from '../../time/periodic-task.ts';
 import type { Auditor } from './auditor.ts';
@@ -164,7 +163,7 @@ export class Tiers {
     const registered = metadata.image.brokers.get(self.brokerId);
     // Wait until the metadata has this process's registration. Before that, the broker may still be replaying outdated settings.
     const isCurrent = registered?.directoryId === self.directoryId && registered.incarnation === self.incarnation;
-    if (!isCurrent || metadata.image.featureLevel < TIERS_LEVEL) return;
+    if (!isCurrent) return;
     for (const partition of partitions.all()) {
       const usesBucket = partition.log.remote !== undefined || isUploaded(partition, isInBackups(partition, this.#options));
       const known = this.#scheduled.get(partition);

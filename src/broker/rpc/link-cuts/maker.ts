@@ -3,9 +3,7 @@
 import { FlotillaError } from '../../../base/errors.ts';
 import { type BrokerId, randomUuid, type TopicId } from '../../../base/ids.ts';
 import { isInternal } from '../../../base/internal-topics.ts';
-import { checkLevel } from '../../../controller/operations.ts';
 import { type CapturedLog, type GroupAtCut, LinkCutPeers } from '../../../gen/flotilla/v1/link_cut_pb.ts';
-import { BALANCER_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { CutAnswer } from '../../links/mirrors/source-call.ts';
 import type { Call } from '../../operations/call.ts';
@@ -41,12 +39,11 @@ export class LinkCutMaker {
 
   /**
    * Makes a cut that begins after the call, and returns what the caller may see of it. It does not retry, because the link asks again soon.
-   * @throws CLUSTER_AUTHORIZATION_FAILED, UNSUPPORTED_VERSION, COORDINATOR_NOT_AVAILABLE, and the errors of LinkCutParticipant.
+   * @throws CLUSTER_AUTHORIZATION_FAILED, COORDINATOR_NOT_AVAILABLE, and the errors of LinkCutParticipant.
    */
   async answer({ caller, signal }: Pick<Call, 'caller' | 'signal'>): Promise<CutAnswer> {
-    const { authorizer, metadata } = this.#broker;
+    const { authorizer } = this.#broker;
     authorizer.require(caller, 'describe-health');
-    checkLevel(metadata.image, BALANCER_LEVEL);
     const cut = await this.#make(signal as AbortSignal);
 
     const topics = [...cut.topics.values()].filter(({ name }) => !isInternal(name));

@@ -1,17 +1,16 @@
 /** Splits a file of text into lines. */
-import { hex } from '../../../base/bytes.ts';
+
 import { DataError } from '../../api/errors.ts';
+import { markedEncoding } from '../../api/text.ts';
 
 const MAX_LINE = 64 << 20;
-const MARKS = { efbbbf: 'utf-8', fffe: 'utf-16le', feff: 'utf-16be' };
 const NO_TEXT = { '504b0304': 'a ZIP archive or an Excel workbook', d0cf11e0: 'an Excel workbook', '1f8b': 'compressed with gzip' };
 
 export function encodingOf(head: Uint8Array, fallback: string): string {
-  const byStart = (table: Readonly<Record<string, string>>) =>
-    Object.entries(table).find(([start]) => hex(head.subarray(0, 4)).startsWith(start))?.[1];
-  const kind = byStart(NO_TEXT);
+  const start = head.subarray(0, 4).toHex();
+  const [, kind] = Object.entries(NO_TEXT).find(([magic]) => start.startsWith(magic)) ?? [];
   if (kind !== undefined) throw new DataError(`The file is ${kind}. Save it as CSV, JSON or XML.`);
-  return byStart(MARKS) ?? fallback;
+  return markedEncoding(head) ?? fallback;
 }
 
 export async function* linesOf(chunks: AsyncIterable<Uint8Array>, encoding: string): AsyncGenerator<string[]> {

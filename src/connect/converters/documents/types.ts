@@ -3,7 +3,6 @@
 import { byIdentity } from '../../../base/cache.ts';
 import { isObject } from '../../../base/json/exact.ts';
 import { JsonNumber } from '../../../base/json/tree.ts';
-import { groupBy } from '../../../base/lists.ts';
 import { Mismatch } from '../../../schema/mismatch.ts';
 import { PLAIN, parseText } from '../../../values/json/format.ts';
 import { fromJson } from '../../../values/json/read.ts';
@@ -69,7 +68,7 @@ export function inferredType(all: readonly unknown[]): Type {
   if (values.every((value) => typeof value === 'number' || value instanceof JsonNumber)) return optional({ kind: 'decimal' });
   if (values.every(Array.isArray)) return optional({ kind: 'array', element: inferredType(values.flat()) });
   if (!values.every(isObject)) return JSON_TYPE;
-  const members = groupBy(values.flatMap(Object.entries), ([name]) => name);
+  const members = Map.groupBy(values.flatMap(Object.entries), ([name]) => name);
   // If the objects have few fields in common, leave them as untyped JSON. In a common struct type, every object would get all fields, which
   // takes quadratic space.
   if (members.size * values.length > 4 * values.flatMap(Object.keys).length + 100) return JSON_TYPE;

@@ -1,12 +1,13 @@
 /** Gives the rows of a materialized view a schema, from the header in which the view names the types of its columns. */
 import { isSameBytes } from '../../../base/bytes.ts';
 import { isObject } from '../../../base/json/exact.ts';
+import { type JsonPath, parseJsonNulls } from '../../../contracts/json-nulls.ts';
 import { Mismatch } from '../../../schema/mismatch.ts';
 import type { Decimal } from '../../../values/decimal.ts';
 import { parseText } from '../../../values/json/format.ts';
 import { utf8Of } from '../../../values/primitives.ts';
 import { refuse } from '../../../values/refusals.ts';
-import type { Data, Schema, Value } from '../../api/record.ts';
+import type { Data, Schema, Struct, Value } from '../../api/record.ts';
 import { dataError } from '../fit.ts';
 import { logicalSchema, PRECISION } from '../registry/mapping.ts';
 import { jsonReader, type Read, type ReadStyle } from './read.ts';
@@ -54,11 +55,18 @@ const CACHED_HEADERS = 100;
 export class ViewRowReader {
   #known: { readonly header: Uint8Array; readonly schema: Schema; readonly read: Read }[] = [];
 
-  /** Converts a row of plain JSON. @throws DataError if the header or the row is not one of a view */
-  read(header: Uint8Array, row: Value): Data {
+  /**
+   * Converts a row of plain JSON.
+   * @param jsonNulls the value of the header that says which nulls are JSON's, if the record has it.
+   * @throws DataError if a header or the row is not one of a view
+   */
+  read(header: Uint8Array, row: Value, jsonNulls?: Uint8Array | null): Data {
     try {
       const { schema, read } = this.#known.find((each) => isSameBytes(each.header, header)) ?? this.#compile(header);
-      return { schema, value: read(row) };
+      const value = read(row);
+      if (!jsonNulls) return { schema, value };
+      const isNamed = parseJsonNulls(utf8Of(jsonNulls)) ?? refuse("a list of the paths of JSON's nulls", utf8Of(jsonNulls));
+      return { schema, value: withJsonNulls(value, schema, [], isNamed) };
     } catch (error) {
       throw dataError(error instanceof SyntaxError ? new Mismatch("the header with the columns' types is not JSON") : error);
     }
@@ -70,6 +78,15 @@ export class ViewRowReader {
     this.#known = [compiled, ...this.#known.slice(0, CACHED_HEADERS - 1)];
     return compiled;
   }
+}
+
+/** Returns a copy of a value that has the text `null` at each named place of the type JSON. */
+function withJsonNulls(value: Value, { name, items, fields }: Schema, path: JsonPath, isNamed: (path: JsonPath) => boolean): Value {
+  if (value === null) return name === JSON_TEXT.name && isNamed(path) ? 'null' : null;
+  const partOf = (part: Value, schema: Schema, step: string | number) => withJsonNulls(part, schema, [...path, step], isNamed);
+  if (items !== undefined) return (value as Value[]).map((item, at) => partOf(item, items, at));
+  if (fields === undefined) return value;
+  return Object.fromEntries(fields.map((field) => [field.name, partOf((value as Struct)[field.name] as Value, field.schema, field.name)]));
 }
 
 function schemaOf(type: unknown): Schema {

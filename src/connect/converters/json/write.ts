@@ -1,6 +1,5 @@
 /** Writes Connect's data as JSON text: as Kafka's JsonConverter does, or in the natural form that sinks use. */
 
-import { toBase64 } from '../../../base/base64.ts';
 import { byIdentity } from '../../../base/cache.ts';
 import { JsonNumber } from '../../../base/json/tree.ts';
 import { isDate, isMap } from '../../../base/realms.ts';
@@ -130,7 +129,7 @@ export class JsonWriter {
         return (value) => (typeof value === 'string' ? string(value) : refuse('a string', value));
       }
       case 'bytes':
-        return (value) => (value instanceof Uint8Array ? `"${toBase64(value)}"` : refuse('bytes', value));
+        return (value) => (value instanceof Uint8Array ? `"${value.toBase64()}"` : refuse('bytes', value));
       case 'array': {
         const item = this.of(schema.items);
         return (value) => (Array.isArray(value) ? `[${mapItems(value, item).join(',')}]` : refuse('an array', value));
@@ -149,7 +148,7 @@ export class JsonWriter {
   #decimal(schema: Schema): Write {
     if (this.#style.hasNumericDecimals) return (value) => (value instanceof Decimal ? this.#any(value, 0) : refuse('a decimal', value));
     const scale = scaleOf(schema);
-    return (value) => `"${toBase64(decimalBytes(value, scale))}"`;
+    return (value) => `"${decimalBytes(value, scale).toBase64()}"`;
   }
 
   #float(given: number, isShort: boolean): string {
@@ -195,7 +194,7 @@ export class JsonWriter {
     if (value === null || value === undefined) return 'null';
     if (value instanceof JsonNumber) return value.text;
     if (value instanceof Decimal) return this.#style.isNatural ? String(value) : decimalText(value);
-    if (value instanceof Uint8Array) return `"${toBase64(value)}"`;
+    if (value instanceof Uint8Array) return `"${value.toBase64()}"`;
     if (isDate(value)) return `"${instantOf('timestamp', value.getTime()).toISOString()}"`;
     if (depth >= MAX_DEPTH) throw tooDeep();
     if (Array.isArray(value)) return `[${mapItems(value, (item) => this.#any(item, depth + 1)).join(',')}]`;

@@ -1,5 +1,4 @@
 /** Calls another schema registry through Confluent's REST API. */
-import { toBase64 } from '../../../base/base64.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { isObject } from '../../../base/json/exact.ts';
 import type { RegisteredSchema, SchemaReference } from '../../../client/index.ts';
@@ -86,7 +85,7 @@ export class RemoteRegistry implements Registry {
     const inUrl = url.username === '' ? undefined : `${decodeURIComponent(url.username)}:${decodeURIComponent(url.password)}`;
     const login = config['basic.auth.user.info']?.reveal() || inUrl;
     const token = config['bearer.auth.token']?.reveal();
-    const authorization = token ? `Bearer ${token}` : login && `Basic ${toBase64(utf8Bytes(login))}`;
+    const authorization = token ? `Bearer ${token}` : login && `Basic ${utf8Bytes(login).toBase64()}`;
     const pem = {
       ca: config['schema.registry.ssl.truststore.certificates'],
       cert: config['schema.registry.ssl.keystore.certificate.chain'],

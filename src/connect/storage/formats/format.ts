@@ -1,6 +1,6 @@
 /** What the formats of a storage connector's files have in common. */
-import { messageOf } from '../../../base/errors.ts';
-import { ConnectorError, DataError } from '../../api/errors.ts';
+import { FlotillaError, messageOf } from '../../../base/errors.ts';
+import { DataError } from '../../api/errors.ts';
 import type { Data, Schema } from '../../api/record.ts';
 import type { Codec, Codecs } from '../../api/system.ts';
 import type { SpooledGroup, SpooledRow } from '../spool.ts';
@@ -49,13 +49,14 @@ export function requireSchema(title: string, { schema }: Data): Schema {
 
 export function codecOf({ blocks }: Codecs, name: keyof Codecs['blocks']): Codec {
   const codec = blocks[name];
-  if (codec === undefined) throw new ConnectorError(`This version of Node has no ${name}. Upgrade it, or choose another codec.`);
   return {
     compress: codec.compress,
     decompress(bytes, maxBytes) {
       try {
         return codec.decompress(bytes, maxBytes);
       } catch (error) {
+        // A library that does not load is no fault of the file.
+        if (error instanceof FlotillaError && error.code === 'UNSUPPORTED_COMPRESSION_TYPE') throw error;
         throw new DataError(`A block of ${name} is damaged, or has more than ${maxBytes} bytes: ${messageOf(error)}`);
       }
     },

@@ -1,5 +1,5 @@
 /** Finds the least and the greatest of a page's values in their plain encoding. Each type has its own loop, which keeps them fast. */
-import { copyOf, hex, viewOf } from '../../../base/bytes.ts';
+import { copyOf, viewOf } from '../../../base/bytes.ts';
 import { ValueRange } from './bounds.ts';
 import { countLevel } from './page.ts';
 import { type PlainValues, sizeOf } from './plain.ts';
@@ -7,7 +7,7 @@ import type { LeafField, ParquetValue } from './schema.ts';
 
 /** Decodes the unscaled value of a decimal from big-endian two's complement. */
 export function decodeUnscaled(bytes: Uint8Array): bigint {
-  return BigInt.asIntN(8 * bytes.length, BigInt(`0x0${hex(bytes)}`));
+  return BigInt.asIntN(8 * bytes.length, BigInt(`0x0${bytes.toHex()}`));
 }
 
 /** Returns the bounds of a page's values, with its counts of nulls and NaNs. */

@@ -3,8 +3,8 @@
  * from INT to BIGINT, or the key gains a column.
  */
 
-import { toBase64 } from '../../../base/base64.ts';
 import { byIdentity } from '../../../base/cache.ts';
+
 import { JsonNumber } from '../../../base/json/tree.ts';
 import { Decimal } from '../../../values/decimal.ts';
 import { parseText } from '../../../values/json/format.ts';
@@ -71,7 +71,7 @@ function readWithoutConverter(key: Uint8Array): Data {
 
 /** Gives the same text for the same number in any type, and for a text with its digits. */
 export function textOf(value: Value): string {
-  if (value instanceof Uint8Array) return toBase64(value);
+  if (value instanceof Uint8Array) return value.toBase64();
   if (value instanceof Decimal || value instanceof JsonNumber) {
     const digits = value instanceof JsonNumber ? value.text : value.toString();
     return /^-?\d+\.\d+$/.test(digits) ? digits.replace(/\.?0*$/, '') : digits;

@@ -27,9 +27,7 @@ class MemberAssignment {
   }
 
   add(key: PartitionKey): void {
-    const held = this.held.get(topicOf(key));
-    if (held === undefined) this.held.set(topicOf(key), [key]);
-    else held.push(key);
+    this.held.getOrInsert(topicOf(key), []).push(key);
     this.size++;
   }
 

@@ -166,5 +166,5 @@ function racksOf({ topics, brokers }: MetadataImage, key: PartitionKey): Readonl
 }
 
 function isSame(a: ReadonlySet<PartitionKey>, b: ReadonlySet<PartitionKey>): boolean {
-  return a.size === b.size && [...a].every((key) => b.has(key));
+  return a.size === b.size && a.isSubsetOf(b);
 }

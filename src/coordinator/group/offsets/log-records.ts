@@ -3,7 +3,6 @@
  * level allows the log, the topics' names, and the time.
  */
 import type { TopicId } from '../../../base/ids.ts';
-import { KAFKA_PARITY_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { GroupsImage } from '../state/image.ts';
 import { topicOf } from '../state/partition-key.ts';
@@ -26,7 +25,7 @@ export function withLogRecord(
   metadata: MetadataImage,
   nowMs: () => number,
 ): readonly GroupRecord[] {
-  if (records.length === 0 || !mayLog(image, metadata)) return records;
+  if (records.length === 0) return records;
   const topicIds = records.flatMap((record) => ('offsets' in record ? Array.from(record.offsets.keys(), topicOf) : []));
   const names = newNames(image, new Set(topicIds), metadata);
   const isNeeded = image.offsetsLog === undefined || names.size > 0 || records.some(({ type }) => untimed.has(type));
@@ -39,7 +38,7 @@ export function withLogRecord(
  */
 export function catchUpRecords(image: GroupsImage, metadata: MetadataImage, nowMs: () => number): GroupRecord[] {
   const { groups, offsetsLog } = image;
-  if (groups.size === 0 || !mayLog(image, metadata)) return [];
+  if (groups.size === 0) return [];
   const names = newNames(image, offsetsLog?.topicNames.keys() ?? topicsWithOffsets(groups), metadata);
   return offsetsLog === undefined || names.size > 0 ? [{ type: 'offsetsLog', nowMs: nowMs(), names }] : [];
 }
@@ -50,11 +49,6 @@ export function expireTombstones({ offsetsLog }: GroupsImage, nowMs: number): Gr
     for (const record of records.values())
       if (isTombstoneBefore(record, writtenBeforeMs)) return [{ type: 'tombstonesRemoved', writtenBeforeMs }];
   return [];
-}
-
-/** Whether the feature level allows the offsets log. An existing log proves that, even if this broker's metadata is behind. */
-function mayLog({ offsetsLog }: GroupsImage, { featureLevel }: MetadataImage): boolean {
-  return offsetsLog !== undefined || featureLevel >= KAFKA_PARITY_LEVEL;
 }
 
 function newNames({ offsetsLog }: GroupsImage, topicIds: Iterable<TopicId>, { topics }: MetadataImage): Map<TopicId, string> {

@@ -49,8 +49,7 @@ function subscribers({ members }: ShareGroup): ReadonlyMap<string, Subscribers> 
   const assigned = [...members.values()].filter(({ takesAll }) => !takesAll).sort((a, b) => a.joinEpoch - b.joinEpoch);
   for (const { memberId, topics } of assigned) {
     for (const topic of topics) {
-      const ofTopic = byTopic.get(topic) ?? { positions: new Map(), shift: byTopic.size };
-      byTopic.set(topic, ofTopic);
+      const ofTopic = byTopic.getOrInsertComputed(topic, () => ({ positions: new Map(), shift: byTopic.size }));
       ofTopic.positions.set(memberId, ofTopic.positions.size);
     }
   }

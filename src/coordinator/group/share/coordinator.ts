@@ -183,7 +183,7 @@ export class ShareCoordinator {
     });
   }
 
-  /** Notes which queues have lost their last member, and resolves with all queues that have none. It needs feature level 17. */
+  /** Notes which queues have lost their last member, and resolves with all queues that have none. */
   async markIdleQueues(nowMs: number): Promise<IdleQueue[]> {
     const { image, run } = this.#options;
     let hasMore = markIdleRecords(image().shareGroups, nowMs).length > 0;

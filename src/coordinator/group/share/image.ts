@@ -30,7 +30,7 @@ export interface ShareGroup {
   /** The names of the topics on which the group may have a position, sorted. */
   readonly topics: readonly string[];
   readonly members: PersistentMap<string, ShareMember>;
-  /** Since when each of the group's queues has had no worker. Undefined if none is known to be idle, as always below feature level 17. */
+  /** Since when each of the group's queues has had no worker. Undefined if none is known to be idle. */
   readonly idleSince?: IdleTimes;
 }
 
@@ -109,12 +109,12 @@ export const shareBodies: BodyCodecs<ShareRecord> = {
   },
 };
 
-export function writeShareGroups(w: ByteWriter, hasIdleTimes: boolean, groups: ShareGroups = PersistentMap.empty()): void {
+export function writeShareGroups(w: ByteWriter, groups: ShareGroups = PersistentMap.empty()): void {
   w.varint(groups.size);
   for (const group of groups.valuesByKey()) {
     writeGroup(w, group).varint(group.members.size);
     for (const member of group.members.valuesByKey()) writeMember(w, member);
-    if (hasIdleTimes) writeIdleTimes(w, group.idleSince ?? new Map());
+    writeIdleTimes(w, group.idleSince ?? new Map());
   }
 }
 

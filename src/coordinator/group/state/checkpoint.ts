@@ -1,9 +1,7 @@
 /**
  * Encodes all groups of a partition, as the state in its log's snapshots.
  *
- *   u8 format (8; 7 without idle queues; 6 without streams groups and copied offsets too; 5 without share groups too; 4 if no member has
- *     assignment data either; 3 without an offsets log too; 2 if there are also no transactions or markers; 1 if no group has classic
- *     members either)
+ *   u8 format: 8. Earlier formats are still read.
  *   varint groups, for each by id:
  *     the body of a `group` record (records.ts)
  *     varint members, for each by id: member details, varint epoch, target partitions,
@@ -75,20 +73,17 @@ import {
   writeTransaction,
 } from './records.ts';
 
-/** The only format that brokers below feature level 4 read. At those levels no group has classic members. */
 const FIRST_FORMAT = 1;
 const CLASSIC_FORMAT = 2;
-/** The format that adds transactions and markers. It requires feature level 6. */
+/** The format that adds transactions and markers. */
 const TRANSACTIONS_FORMAT = 3;
-/** The format that adds the offsets log. It requires feature level 9. */
 const OFFSETS_LOG_FORMAT = 4;
-/** The format that adds assignment data. It requires feature level 10. */
+/** The format that adds assignment data. */
 const DATA_FORMAT = 5;
-/** The format that adds share groups. It requires feature level 12. */
 const SHARE_FORMAT = 6;
-/** The format that adds streams groups and copied offsets. It requires feature level 16. */
+/** The format that adds streams groups and copied offsets. */
 const STREAMS_FORMAT = 7;
-/** The newest format, which adds the idle times of queues. It requires feature level 17. */
+/** The format that is written. It adds the idle times of queues. */
 const FORMAT = 8;
 
 const TOMBSTONE = 0;
@@ -101,17 +96,13 @@ function copiedOf({ offsets }: Group): PartitionKey[] {
   return [...offsets].filter(([, { isCopied }]) => isCopied).map(([key]) => key);
 }
 
-/** An idle group is packed in this format. Later ones add only {@link IDLE_SUFFIX} to it. */
-const PACKED_FORMAT = TRANSACTIONS_FORMAT;
-/** No streams group, and no copied offsets. */
-const IDLE_SUFFIX = Uint8Array.of(0, 0);
 /** A snapshot's reader packs after this many groups, and after the last. */
 const PACKED_TOGETHER = 10_000;
 
 const groupPacking: Packing<Group> = {
   isIdle: (group) => sizeOf(group) + group.pending.size === 0 && !group.classic && !group.streams && copiedOf(group).length === 0,
-  write: (w, group) => writeWholeGroup(w, group, PACKED_FORMAT),
-  read: (r) => readWholeGroup(r, PACKED_FORMAT),
+  write: writeWholeGroup,
+  read: (r) => readWholeGroup(r, FORMAT),
   timeOf: lastActiveMs,
 };
 
@@ -139,30 +130,17 @@ export function* listGroupsOf({ groups }: GroupsImage): Generator<Group, undefin
     yield stored instanceof Uint8Array ? Object.assign(readGroup(new ByteReader(stored)), nothingYet) : stored;
 }
 
-function oldestFormatOf({ groups, transactions, markers, offsetsLog, shareGroups }: GroupsImage): number {
-  for (const { idleSince } of shareGroups?.values() ?? []) if (idleSince !== undefined) return FORMAT;
-  for (const group of groups.loose()) if (group.streams !== undefined || copiedOf(group).length > 0) return STREAMS_FORMAT;
-  if (shareGroups !== undefined) return SHARE_FORMAT;
-  for (const { members } of groups.loose()) for (const { assignmentData } of members.values()) if (assignmentData) return DATA_FORMAT;
-  if (offsetsLog !== undefined) return OFFSETS_LOG_FORMAT;
-  if (transactions.size + markers.size > 0) return TRANSACTIONS_FORMAT;
-  return [...groups.loose()].some(({ classic }) => classic !== undefined) ? CLASSIC_FORMAT : FIRST_FORMAT;
-}
-
 export function encodeGroups(image: GroupsImage): Uint8Array {
   const { groups } = image;
-  const format = oldestFormatOf(image);
-  const w = new ByteWriter().u8(format).varint(groups.size);
+  const w = new ByteWriter().u8(FORMAT).varint(groups.size);
   for (const stored of groups.storedByKey()) {
-    if (!(stored instanceof Uint8Array)) writeWholeGroup(w, stored, format);
-    else if (format < PACKED_FORMAT) writeWholeGroup(w, groupPacking.read(new ByteReader(stored)), format);
-    else if (format < STREAMS_FORMAT) w.bytes(stored);
-    else w.bytes(stored).bytes(IDLE_SUFFIX);
+    if (stored instanceof Uint8Array) w.bytes(stored);
+    else writeWholeGroup(w, stored);
   }
-  if (format >= TRANSACTIONS_FORMAT) writeTransactions(w, image);
-  if (format >= DATA_FORMAT) w.u8(Number(image.offsetsLog !== undefined));
+  writeTransactions(w, image);
+  w.u8(Number(image.offsetsLog !== undefined));
   if (image.offsetsLog !== undefined) writeOffsetsLog(w, image.offsetsLog);
-  if (format >= SHARE_FORMAT) writeShareGroups(w, format >= FORMAT, image.shareGroups);
+  writeShareGroups(w, image.shareGroups);
   return w.finish();
 }
 
@@ -185,21 +163,21 @@ export function decodeGroups(bytes: Uint8Array): GroupsImage {
   return { ...image, offsetsLog, shareGroups };
 }
 
-function writeWholeGroup(w: ByteWriter, group: Group, format: number): void {
+function writeWholeGroup(w: ByteWriter, group: Group): void {
   writeGroup(w, group);
   w.varint(group.members.size);
   for (const member of group.members.valuesByKey()) {
     writeMember(w, member);
     writePartitions(w.varint(member.epoch), member.target);
     writeHeld(w, member.held);
-    if (format >= DATA_FORMAT) writeBytes(w, member.assignmentData ?? new Uint8Array());
+    writeBytes(w, member.assignmentData ?? new Uint8Array());
   }
-  if (format >= CLASSIC_FORMAT) writeClassic(w, group.classic);
+  writeClassic(w, group.classic);
   writePartitions(w, group.offsets.keys(), (key) => writeCommitted(w, must(group.offsets.get(key), 'a key of the map', key)));
-  if (format >= TRANSACTIONS_FORMAT) writePending(w, group.pending);
-  if (format >= STREAMS_FORMAT) w.u8(Number(group.streams !== undefined));
+  writePending(w, group.pending);
+  w.u8(Number(group.streams !== undefined));
   if (group.streams !== undefined) writeStreamsGroup(w, group.streams);
-  if (format >= STREAMS_FORMAT) writePartitions(w, copiedOf(group));
+  writePartitions(w, copiedOf(group));
 }
 
 function readWholeGroup(r: ByteReader, format: number): Group {

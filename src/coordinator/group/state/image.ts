@@ -22,9 +22,9 @@ export interface GroupsImage {
   readonly transactions: PersistentMap<string, OffsetTransaction>;
   /** Each producer's last marker, by producer id in decimal digits. */
   readonly markers: PersistentMap<string, LastMarker>;
-  /** The compacted log that clients read from the partition. It exists from feature level 9. */
+  /** The compacted log that clients read from the partition. */
   readonly offsetsLog?: OffsetsLog | undefined;
-  /** The share groups, or undefined if there are none. Since feature level 12. */
+  /** The share groups, or undefined if there are none. */
   readonly shareGroups?: ShareGroups | undefined;
 }
 
@@ -59,7 +59,7 @@ export interface Group {
   readonly members: PersistentMap<string, Member>;
   /** The current generation of the members that use Kafka's classic protocol. Undefined if there are none. */
   readonly classic: ClassicGeneration | undefined;
-  /** The topology and members of a Kafka Streams group (KIP-1071). Undefined for other groups. Requires feature level 16. */
+  /** The topology and members of a Kafka Streams group (KIP-1071). Undefined for other groups. */
   readonly streams?: StreamsGroup | undefined;
   readonly offsets: PersistentMap<PartitionKey, CommittedOffset>;
   /**
@@ -163,7 +163,7 @@ export interface CommittedOffset {
    * it. It is above 0.
    */
   readonly retentionMs?: number | undefined;
-  /** Set if a link copied the offset from another cluster (offsets/copies.ts). Any later write clears it. Since feature level 16. */
+  /** Set if a link copied the offset from another cluster (offsets/copies.ts). Any later write clears it. */
   readonly isCopied?: true;
 }
 

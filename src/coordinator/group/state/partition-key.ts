@@ -32,11 +32,7 @@ export function comparePartitions(a: PartitionKey, b: PartitionKey): number {
 /** Groups partition numbers by topic, in sorted order. */
 export function byTopic(keys: Iterable<PartitionKey>): Map<TopicId, number[]> {
   const topics = new Map<TopicId, number[]>();
-  for (const key of [...keys].sort(comparePartitions)) {
-    const numbers = topics.get(topicOf(key));
-    if (numbers === undefined) topics.set(topicOf(key), [numberOf(key)]);
-    else numbers.push(numberOf(key));
-  }
+  for (const key of [...keys].sort(comparePartitions)) topics.getOrInsert(topicOf(key), []).push(numberOf(key));
   return topics;
 }
 

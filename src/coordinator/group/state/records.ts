@@ -8,34 +8,34 @@
  *   4 target         string groupId, string memberId, partitions
  *   5 held           string groupId, string memberId, varint epoch, partitions, each with: varint the epoch at which it was assigned
  *   6 offsets        string groupId, varint committedAtMs, partitions, each with: varint offset, varint leaderEpoch + 1,
- *                    string metadata, varint retentionMs (0 for the default, and below feature level 9), varint ranges, for each: varint
+ *                    string metadata, varint retentionMs (0 for the default), varint ranges, for each: varint
  *                    records between the previous range (or the offset) and this one, varint records in the range - 1
  *   7 offsetsRemoved string groupId, partitions
  *   8 groupRemoved   string groupId
  *
- * Since feature level 4, for members that use Kafka's classic protocol (memberRemoved covers both kinds):
+ * For members that use Kafka's classic protocol (memberRemoved covers both kinds):
  *
  *   9 classicGeneration string groupId, string leader, u8 isOver. If isOver is 1, all members use the classic protocol,
  *                       and their state from records 2, 4, 5 and 17 is discarded.
  *  10 classicMember     string groupId, classic member. An existing member keeps its assignment.
  *  11 classicAssignment string groupId, string memberId, varint length, assignment bytes
  *
- * Since feature level 6, for transactions:
+ * For transactions:
  *
  *  12 pendingOffsets transaction, then the body of 6
  *  13 marker         transaction, u8 outcome (0: abort, 1: commit), varint writtenAtMs
  *  14 markersRemoved varint producers, for each: varint producerId
  *
- * Since feature level 9, for the records that clients read (offsets/log.ts):
+ * For the records that clients read (offsets/log.ts):
  *
  *  15 offsetsLog        varint nowMs, varint topics, for each by id: uuid, string name. The first one begins the offsets log.
  *  16 tombstonesRemoved varint writtenBeforeMs
  *
- * Since feature level 10, for client-side assignors:
+ * For client-side assignors:
  *
  *  17 assignmentData string groupId, string memberId, varint length, data bytes
  *
- * Since feature level 12, for share groups (share/image.ts):
+ * For share groups (share/image.ts):
  *
  *  18 shareGroup         string groupId, varint epoch, varint topics (for each: string)
  *  19 shareMember        string groupId, string memberId, string clientId, string host, string rack, varint topics (for each: string),
@@ -43,8 +43,8 @@
  *  20 shareMemberRemoved string groupId, string memberId
  *  21 shareGroupRemoved  string groupId
  *
- * Since feature level 16, for streams groups (streams/image.ts). Records 1, 3 and those of offsets apply to them too, and record 9 discards
- * the state from these. Each of these, and record 3, adds one to the group's revision.
+ * For streams groups (streams/image.ts). Records 1, 3 and those of offsets apply to them too, and record 9 discards the state from these.
+ * Each of these, and record 3, adds one to the group's revision.
  *
  *  22 streamsTopology string groupId, varint epoch, varint subtopologies, for each: string id, names (sources), internal topics
  *                     (repartition sources), names (repartition sinks), internal topics (changelogs), varint copartitions (for each: names)
@@ -57,11 +57,11 @@
  *  26 streamsHeld     string groupId, string memberId, varint epoch, varint previousEpoch, tasks, each with: u8 role, varint the epoch at
  *                     which it was assigned, u8 state (0: offered, 1: owned, 2: revoked)
  *
- * Since feature level 16, for links (offsets/copies.ts):
+ * For links (offsets/copies.ts):
  *
  *  30 offsetsCopied string groupId, partitions. It follows the record 6 that wrote these offsets, and marks them as a link's.
  *
- * Since feature level 17, for the expiry of queues (share/idle-queues.ts):
+ * For the expiry of queues (share/idle-queues.ts):
  *
  *  60 shareIdle string groupId, idle times. It replaces all of the group's. Record 18 drops those of the topics that it lacks, and record
  *               19 those of the member's topics.

@@ -2,7 +2,6 @@
 
 import type { Environment, Logger, Timer } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
-import { MIGRATION_LEVEL } from '../../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { Operation } from '../../../rsm/types.ts';
 import { HeartbeatSessions } from '../members/heartbeat-sessions.ts';
@@ -105,13 +104,12 @@ export class StreamsCoordinator {
   /**
    * Decides on a member's heartbeat, and resolves once that has committed. `checkRights` throws if the sender may not learn of the group's
    * topics.
-   * @throws UNSUPPORTED_VERSION, COORDINATOR_LOAD_IN_PROGRESS, and the errors of {@link decideHeartbeat} and GroupCoordinator.run.
+   * @throws COORDINATOR_LOAD_IN_PROGRESS, and the errors of {@link decideHeartbeat} and GroupCoordinator.run.
    */
   heartbeat(heartbeat: StreamsHeartbeat, checkRights: (topology: Topology) => void): Promise<DecidedHeartbeat> {
     const { groupId, memberId } = heartbeat;
     const { run, metadata, settingsOf, classicSize, environment } = this.#options;
     return run((image) => {
-      this.#checkLevel(image, groupId);
       const before = image.groups.get(groupId);
       if (before?.streams !== undefined) checkRights(before.streams.topology);
       const known = heartbeat.epoch > 0 ? before?.streams?.members.get(memberId) : undefined;
@@ -135,22 +133,16 @@ export class StreamsCoordinator {
 
   /**
    * Removes a member. With `asksShutdown`, it also tells the remaining members to shut down.
-   * @throws UNSUPPORTED_VERSION, GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, and the errors of GroupCoordinator.run.
+   * @throws GROUP_ID_NOT_FOUND, UNKNOWN_MEMBER_ID, and the errors of GroupCoordinator.run.
    */
   leave(groupId: string, memberId: string, asksShutdown: boolean): Promise<void> {
     return this.#options.run((image) => {
-      this.#checkLevel(image, groupId);
       const group = findStreamsGroup(image, groupId);
       // Accepts a shutdown request even from a removed member, which may have hit a fatal error that all others would hit too.
       const shutdown = asksShutdown && group.streams.members.size > 0 ? shutdownRecords(group, memberId) : [];
       if (shutdown.length === 0) findStreamsMember(group, memberId);
       return { records: [...shutdown, ...removeRecords(image, groupId, [memberId], this.#options.wallClockMs())], response: undefined };
     });
-  }
-
-  /** Checks the feature level, unless the streams group exists. That proves the level, even if this broker's metadata is behind. */
-  #checkLevel({ groups }: GroupsImage, groupId: string): void {
-    if (groups.get(groupId)?.streams === undefined) checkStreamsLevel(this.#options.metadata());
   }
 
   /**
@@ -188,17 +180,4 @@ function checkReported(member: StreamsMember, { owned }: StreamsHeartbeat): void
 function knowsTasks(before: StreamsMember, after: StreamsMember, { owned }: StreamsHeartbeat): boolean {
   const assigned = assignedTasks(after);
   return isSameTasks(assignedTasks(before), assigned) && isSameTasks(owned ?? assigned, assigned);
-}
-
-/**
- * Checks that the cluster's feature level supports streams groups.
- * @throws UNSUPPORTED_VERSION
- */
-export function checkStreamsLevel({ featureLevel }: MetadataImage): void {
-  if (featureLevel >= MIGRATION_LEVEL) return;
-  const advice = 'When all brokers are upgraded, raise it with flotilla feature upgrade.';
-  throw new FlotillaError(
-    'UNSUPPORTED_VERSION',
-    `Streams groups need feature level ${MIGRATION_LEVEL}, but the cluster is at ${featureLevel}. ${advice}`,
-  );
 }

@@ -494,7 +494,7 @@ export type ReleaseCutResponse = Message<"flotilla.v1.ReleaseCutResponse"> & {
   terms: { [key: string]: bigint };
 
   /**
-   * The broker's defaults for topics and groups. Since feature level 17.
+   * The broker's defaults for topics and groups.
    *
    * @generated from field: map<string, string> defaults = 4;
    */
@@ -545,7 +545,7 @@ export type CapturedPartition = Message<"flotilla.v1.CapturedPartition"> & {
   isChanged: boolean;
 
   /**
-   * The leader has captured only the next two fields, because the topic stays out of backups. Since feature level 17.
+   * The leader has captured only the next two fields, because the topic stays out of backups.
    *
    * @generated from field: bool is_excluded = 7;
    */
@@ -653,7 +653,7 @@ export const Backups: GenService<{
     output: typeof CreateBackupResponseSchema;
   },
   /**
-   * Keeps a backup until it is unpinned, and verifies it. Any broker accepts it. Since feature level 17.
+   * Keeps a backup until it is unpinned, and verifies it. Any broker accepts it.
    *
    * @generated from rpc flotilla.v1.Backups.PinBackup
    */
@@ -664,7 +664,6 @@ export const Backups: GenService<{
   },
   /**
    * Checks the store, lists the records that are neither in it nor on the disks, and gives up those in the request.
-   * Since feature level 17.
    *
    * @generated from rpc flotilla.v1.Backups.AcceptLoss
    */
@@ -752,7 +751,7 @@ export const BackupPeers: GenService<{
     output: typeof CreateBackupResponseSchema;
   },
   /**
-   * Passes PinBackup on to the controller. Since feature level 17.
+   * Passes PinBackup on to the controller.
    *
    * @generated from rpc flotilla.v1.BackupPeers.ForwardPin
    */
@@ -762,7 +761,7 @@ export const BackupPeers: GenService<{
     output: typeof PinBackupResponseSchema;
   },
   /**
-   * Has the broker audit partitions that it leads. Since feature level 17.
+   * Has the broker audit partitions that it leads.
    *
    * @generated from rpc flotilla.v1.BackupPeers.AuditObjects
    */
@@ -772,7 +771,7 @@ export const BackupPeers: GenService<{
     output: typeof AuditObjectsResponseSchema;
   },
   /**
-   * Tells the controller that objects were found lost or were repaired. Since feature level 17.
+   * Tells the controller that objects were found lost or were repaired.
    *
    * @generated from rpc flotilla.v1.BackupPeers.ReportLoss
    */

@@ -142,7 +142,7 @@ export type BrokerNode = Message<"flotilla.v1.BrokerNode"> & {
   controller: boolean;
 
   /**
-   * The state that an operator requested. Older releases leave it unspecified, which means active.
+   * The state that an operator requested.
    *
    * @generated from field: flotilla.v1.BrokerState state = 7;
    */
@@ -156,7 +156,7 @@ export type BrokerNode = Message<"flotilla.v1.BrokerNode"> & {
   machine: string;
 
   /**
-   * process.roles is only controller, so it takes no replicas of partitions. Older releases leave it false.
+   * process.roles is only controller, so it takes no replicas of partitions.
    *
    * @generated from field: bool dedicated_controller = 9;
    */
@@ -194,7 +194,7 @@ export const ConfigEntrySchema: GenMessage<ConfigEntry> = /*@__PURE__*/
 
 /**
  * The coordinators that a broker's list of groups or transactional ids covers. The lists of all brokers are complete only if they cover
- * every coordinator together. Older releases do not send it.
+ * every coordinator together.
  *
  * @generated from message flotilla.v1.Coverage
  */

@@ -58,7 +58,7 @@ export type RegisterBrokerRequest = Message<"flotilla.v1.RegisterBrokerRequest">
   features: FeatureRange[];
 
   /**
-   * process.roles. Older releases leave it empty, which means broker and controller.
+   * process.roles. Empty means broker and controller.
    *
    * @generated from field: repeated string roles = 8;
    */
@@ -72,7 +72,7 @@ export type RegisterBrokerRequest = Message<"flotilla.v1.RegisterBrokerRequest">
   clusterId: string;
 
   /**
-   * broker.machine, from feature level 8 on. Empty: the broker counts as a machine of its own.
+   * broker.machine. Empty: the broker counts as a machine of its own.
    *
    * @generated from field: string machine = 10;
    */
@@ -194,7 +194,7 @@ export type BrokerHeartbeatRequest = Message<"flotilla.v1.BrokerHeartbeatRequest
   metadataIndex: bigint;
 
   /**
-   * The highest feature level that the broker supports. 0: not reported, which means 2.
+   * The highest feature level that the broker supports.
    *
    * @generated from field: uint32 max_feature_level = 6;
    */
@@ -462,8 +462,6 @@ export type ReportReplicasRequest = Message<"flotilla.v1.ReportReplicasRequest">
   failed: FailedReplica[];
 
   /**
-   * From feature level 9.
-   *
    * @generated from field: repeated flotilla.v1.LaggingReplicas lagging = 5;
    */
   lagging: LaggingReplicas[];

@@ -211,7 +211,7 @@ export type Subscription = Message<"flotilla.v1.Subscription"> & {
    * assignor that most of its members request.
    *
    * `tasks` is for members that share something other than partitions, by means of Assignment.data. They subscribe to no topic, and all
-   * members of the group must use it (INCONSISTENT_GROUP_PROTOCOL). It needs feature level 10 (UNSUPPORTED_VERSION).
+   * members of the group must use it (INCONSISTENT_GROUP_PROTOCOL).
    *
    * @generated from field: string assignor = 3;
    */
@@ -425,7 +425,7 @@ export type AssignmentTask = Message<"flotilla.v1.AssignmentTask"> & {
   partitions: TopicPartitions[];
 
   /**
-   * False if the broker is of a release that would ignore MemberAssignment.data.
+   * Always true. The SDK of the previous release sends no MemberAssignment.data without it.
    *
    * @generated from field: bool knows_data = 4;
    */
@@ -533,8 +533,7 @@ export type MemberAssignment = Message<"flotilla.v1.MemberAssignment"> & {
   partitions: TopicPartitions[];
 
   /**
-   * Opaque data for the member, at most 16 MiB for all members together. Below feature level 10, it ends the stream with
-   * UNSUPPORTED_VERSION.
+   * Opaque data for the member, at most 16 MiB for all members together.
    *
    * @generated from field: bytes data = 3;
    */
@@ -593,7 +592,7 @@ export type CommitOffsetsRequest = Message<"flotilla.v1.CommitOffsetsRequest"> &
 
   /**
    * The offsets say where a new group starts, and the caller is about to join. An offset is stored only if its partition has none and no
-   * member consumes its topic. The fields for members and transactions are ignored. A broker of an earlier release ignores this field.
+   * member consumes its topic. The fields for members and transactions are ignored. A broker of the previous release ignores this field.
    *
    * @generated from field: bool is_start = 7;
    */

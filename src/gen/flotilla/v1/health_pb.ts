@@ -491,7 +491,7 @@ export type CertificateHealth = Message<"flotilla.v1.CertificateHealth"> & {
 
   /**
    * Who depends on the certificate. `listener`: it is the listener's own, or an authority in its chain. `clients`: it is a trusted
-   * authority that may have issued client certificates. `nobody`: it is neither. Empty: the broker's release does not report this.
+   * authority that may have issued client certificates. `nobody`: it is neither.
    *
    * @generated from field: string needed_by = 6;
    */

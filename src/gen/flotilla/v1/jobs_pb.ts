@@ -2,8 +2,7 @@
 // @generated from file flotilla/v1/jobs.proto (package flotilla.v1, syntax proto3)
 /* eslint-disable */
 
-// The jobs of queues, one by one. A job's id is its record's header flotilla-job-id. Ids need feature level 14. Offsets and times are as
-// in queue.proto.
+// The jobs of queues, one by one. A job's id is its record's header flotilla-job-id. Offsets and times are as in queue.proto.
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";

@@ -2,7 +2,7 @@
 // @generated from file flotilla/v1/link_cut.proto (package flotilla.v1, syntax proto3)
 /* eslint-disable */
 
-// Consistent cuts, which a link asks of its source and fails over to (ADR 55). Since feature level 17. Ids are 32 hex digits.
+// Consistent cuts, which a link asks of its source and fails over to (ADR 55). Ids are 32 hex digits.
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";

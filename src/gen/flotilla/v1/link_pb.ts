@@ -2,7 +2,7 @@
 // @generated from file flotilla/v1/link.proto (package flotilla.v1, syntax proto3)
 /* eslint-disable */
 
-// Links, which copy the topics of another cluster with their offsets (docs/operations/links.md). Since feature level 16.
+// Links, which copy the topics of another cluster with their offsets (docs/operations/links.md).
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
@@ -1477,7 +1477,7 @@ export type QueriesOffer = Message<"flotilla.v1.QueriesOffer"> & {
   isAllowed: boolean;
 
   /**
-   * Whether the cluster's feature level lets it become a mirror of its queries again.
+   * Always true. A link of the previous release copies no queries without it.
    *
    * @generated from field: bool is_upgraded = 3;
    */
@@ -1786,7 +1786,7 @@ export const Links: GenService<{
     output: typeof LinkResponseSchema;
   },
   /**
-   * Only the partition's leader answers this one. Since feature level 17.
+   * Only the partition's leader answers this one.
    *
    * @generated from rpc flotilla.v1.Links.ListRolledBack
    */

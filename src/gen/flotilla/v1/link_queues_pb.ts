@@ -276,7 +276,7 @@ export type QueueUpdatesCall = Message<"flotilla.v1.QueueUpdatesCall"> & {
   isFinal: boolean;
 
   /**
-   * The mirror's cluster is at feature level 17, so it can store the positions of expired groups.
+   * Always true. A source of the previous release leaves out the positions of expired groups without it.
    *
    * @generated from field: bool takes_expired = 4;
    */
@@ -465,7 +465,7 @@ export type FollowQueuesRequest = Message<"flotilla.v1.FollowQueuesRequest"> & {
   topicIds: string[];
 
   /**
-   * The broker commits what it has fetched only once AwaitCut allows it. Controllers of earlier releases lack that call.
+   * The broker commits what it has fetched only once AwaitCut allows it. Controllers of the previous release lack that call.
    *
    * @generated from field: bool awaits_cut = 5;
    */

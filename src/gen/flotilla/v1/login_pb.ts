@@ -54,7 +54,7 @@ export type RenewResponse = Message<"flotilla.v1.RenewResponse"> & {
 
   /**
    * Describes this login, for CheckAccessRequest.stamp. It is opaque, and no credential. Empty unless the cluster has an
-   * authorizer and feature level 13.
+   * authorizer.
    *
    * @generated from field: string stamp = 4;
    */

@@ -2,7 +2,7 @@
 // @generated from file flotilla/v1/queue_limits.proto (package flotilla.v1, syntax proto3)
 /* eslint-disable */
 
-// The limits of a queue's group, since feature level 14. queue.proto has the calls, and ADR 43 the protocol.
+// The limits of a queue's group. queue.proto has the calls, and ADR 43 the protocol.
 // A partition is named by its topic's id as 32 hex digits, followed by its number. src/queue/fence.ts defines a metadata version.
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";

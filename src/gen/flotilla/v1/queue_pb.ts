@@ -2,8 +2,8 @@
 // @generated from file flotilla/v1/queue.proto (package flotilla.v1, syntax proto3)
 /* eslint-disable */
 
-// Queues: any number of workers share the records of a topic, and acknowledge each one. Kafka calls them share groups. Since feature
-// level 12. Offsets and times are doubles, which decode faster than 64-bit integers. Times are milliseconds since the epoch.
+// Queues: any number of workers share the records of a topic, and acknowledge each one. Kafka calls them share groups. Offsets and times
+// are doubles, which decode faster than 64-bit integers. Times are milliseconds since the epoch.
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
@@ -93,7 +93,7 @@ export type QueueHeartbeatResponse = Message<"flotilla.v1.QueueHeartbeatResponse
   heartbeatIntervalMs: number;
 
   /**
-   * Whether the group reads only committed records. Not set by brokers of earlier releases.
+   * Whether the group reads only committed records.
    *
    * @generated from field: optional bool read_committed = 3;
    */
@@ -194,8 +194,8 @@ export type ReceiveRequest = Message<"flotilla.v1.ReceiveRequest"> & {
   isolationIndex: bigint;
 
   /**
-   * The worker is like the SDK's `run`. Its releases and expired locks back off even if the group has no share.retry.backoff.ms. From
-   * feature level 14 on, it may also end or renew an expired lock, as long as nothing else has happened to the record.
+   * The worker is like the SDK's `run`. Its releases and expired locks back off even if the group has no share.retry.backoff.ms. It may
+   * also end or renew an expired lock, as long as nothing else has happened to the record.
    *
    * @generated from field: bool runs_handler = 11;
    */
@@ -255,14 +255,14 @@ export type Acknowledgement = Message<"flotilla.v1.Acknowledgement"> & {
   message: string;
 
   /**
-   * For a release. The delivery has not failed and does not count, even if it is the last. Brokers of earlier releases count it.
+   * For a release. The delivery has not failed and does not count, even if it is the last.
    *
    * @generated from field: bool is_postponed = 7;
    */
   isPostponed: boolean;
 
   /**
-   * For a release or a rejection: the stack of the error, with its causes. From feature level 17 on, 4,000 characters are kept.
+   * For a release or a rejection: the stack of the error, with its causes. 4,000 characters are kept.
    *
    * @generated from field: string stack = 8;
    */
@@ -270,7 +270,7 @@ export type Acknowledgement = Message<"flotilla.v1.Acknowledgement"> & {
 
   /**
    * For a release. Unless it is 0, it replaces the group's share.delivery.count.limit in deciding whether this release makes the record
-   * dead. The count of deliveries stops at 32,767, so a higher limit is never reached. Brokers of earlier releases ignore it.
+   * dead. The count of deliveries stops at 32,767, so a higher limit is never reached.
    *
    * @generated from field: uint32 delivery_limit = 9;
    */
@@ -396,14 +396,14 @@ export type QueueDelivery = Message<"flotilla.v1.QueueDelivery"> & {
   hasMore: boolean;
 
   /**
-   * The group's share.delivery.count.limit. 0 from brokers of earlier releases.
+   * The group's share.delivery.count.limit.
    *
    * @generated from field: uint32 delivery_limit = 7;
    */
   deliveryLimit: number;
 
   /**
-   * The delivery has one record, which may have crashed earlier workers. Work on nothing else beside it. Since feature level 17.
+   * The delivery has one record, which may have crashed earlier workers. Work on nothing else beside it.
    *
    * @generated from field: bool is_solo = 8;
    */
@@ -895,8 +895,6 @@ export type QueueHealth = Message<"flotilla.v1.QueueHealth"> & {
   idleMs: number;
 
   /**
-   * Not set by brokers of earlier releases.
-   *
    * @generated from field: flotilla.v1.QueueOutcomes outcomes = 15;
    */
   outcomes?: QueueOutcomes | undefined;
@@ -935,7 +933,7 @@ export type QueueHealth = Message<"flotilla.v1.QueueHealth"> & {
   firstUncopied: number;
 
   /**
-   * When the counting of the next three began. 0: they have only what `dead` and `lost` have, as always below feature level 13.
+   * When the counting of the next three began. 0: they have only what `dead` and `lost` have.
    *
    * @generated from field: double since_ms = 7;
    */
@@ -1156,14 +1154,14 @@ export type DeadLetter = Message<"flotilla.v1.DeadLetter"> & {
   diedAtMs: number;
 
   /**
-   * The last error or reason that a worker gave. Empty if there is none, as always below feature level 14.
+   * The last error or reason that a worker gave. Empty if there is none.
    *
    * @generated from field: string reason = 5;
    */
   reason: string;
 
   /**
-   * The stack of that error. Empty if there is none, as always below feature level 17.
+   * The stack of that error. Empty if there is none.
    *
    * @generated from field: string stack = 6;
    */
@@ -1736,7 +1734,7 @@ export const QueuePeers: GenService<{
     output: typeof CountLocksResponseSchema;
   },
   /**
-   * From the coordinator of a queue without workers to the partitions' leaders. Since feature level 17.
+   * From the coordinator of a queue without workers to the partitions' leaders.
    *
    * @generated from rpc flotilla.v1.QueuePeers.ExpireQueue
    */

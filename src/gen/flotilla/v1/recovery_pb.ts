@@ -2,7 +2,7 @@
 // @generated from file flotilla/v1/recovery.proto (package flotilla.v1, syntax proto3)
 /* eslint-disable */
 
-// What brokers ask each other before a partition is restarted empty (ADR 13). Since feature level 17.
+// What brokers ask each other before a partition is restarted empty (ADR 13).
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";

@@ -2,7 +2,7 @@
 // @generated from file flotilla/v1/restore.proto (package flotilla.v1, syntax proto3)
 /* eslint-disable */
 
-// Restores from the backups in a bucket (docs/operations/restore.md). Since feature level 15.
+// Restores from the backups in a bucket (docs/operations/restore.md).
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
@@ -168,14 +168,14 @@ export type RestoreTopicRequest = Message<"flotilla.v1.RestoreTopicRequest"> & {
   allowIncomplete: boolean;
 
   /**
-   * Restores a copy from the last backup before this time, in milliseconds since the epoch. Since feature level 17.
+   * Restores a copy from the last backup before this time, in milliseconds since the epoch.
    *
    * @generated from field: optional double at_ms = 6;
    */
   atMs?: number | undefined;
 
   /**
-   * Restores a copy from this backup. Since feature level 17.
+   * Restores a copy from this backup.
    *
    * @generated from field: string backup_id = 7;
    */
@@ -525,7 +525,7 @@ export type DescribeRestoreResponse = Message<"flotilla.v1.DescribeRestoreRespon
   isLasting: boolean;
 
   /**
-   * All restored partitions, waiting or not. Earlier releases do not set it.
+   * All restored partitions, waiting or not.
    *
    * @generated from field: optional uint32 partitions = 5;
    */
@@ -677,7 +677,7 @@ export const Restores: GenService<{
     output: typeof RestoreResponseSchema;
   },
   /**
-   * Restores a partition that has lost all its replicas. Needs feature level 17.
+   * Restores a partition that has lost all its replicas.
    *
    * @generated from rpc flotilla.v1.Restores.RestorePartition
    */
@@ -724,7 +724,7 @@ export const RestorePeers: GenService<{
     output: typeof CarryOffsetsResponseSchema;
   },
   /**
-   * Answered by every broker. Since feature level 17.
+   * Answered by every broker.
    *
    * @generated from rpc flotilla.v1.RestorePeers.DescribeDefaults
    */

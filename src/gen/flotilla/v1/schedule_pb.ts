@@ -2,8 +2,7 @@
 // @generated from file flotilla/v1/schedule.proto (package flotilla.v1, syntax proto3)
 /* eslint-disable */
 
-// Schedules: the brokers send a record to a topic at each tick of a cron expression or an interval. Since feature level 14. Times are
-// milliseconds since the epoch.
+// Schedules: the brokers send a record to a topic at each tick of a cron expression or an interval. Times are milliseconds since the epoch.
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";

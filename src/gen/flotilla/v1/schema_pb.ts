@@ -61,7 +61,7 @@ export const CallRegistryRequestSchema: GenMessage<CallRegistryRequest> = /*@__P
  */
 export type CallRegistryResponse = Message<"flotilla.v1.CallRegistryResponse"> & {
   /**
-   * Set if the request did not reach the registry, because it is off or the cluster's feature level is too low.
+   * Set if the request did not reach the registry, because it is off.
    *
    * @generated from field: flotilla.v1.Error error = 1;
    */

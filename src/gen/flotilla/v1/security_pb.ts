@@ -2,8 +2,7 @@
 // @generated from file flotilla/v1/security.proto (package flotilla.v1, syntax proto3)
 /* eslint-disable */
 
-// Users, ACLs and quotas. Any broker answers. A change needs feature level 5 and is atomic. The call returns once that broker has applied
-// it.
+// Users, ACLs and quotas. Any broker answers. A change is atomic. The call returns once that broker has applied it.
 
 import type { GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
@@ -534,8 +533,7 @@ export const AlterUserGroupResponseSchema: GenMessage<AlterUserGroupResponse> = 
  */
 export type Acl = Message<"flotilla.v1.Acl"> & {
   /**
-   * topic, group, cluster, transactional-id, delegation-token, user, connector (from feature level 10), or secret, path or cloud-identity
-   * (from level 13).
+   * topic, group, cluster, transactional-id, delegation-token, user, connector, secret, path or cloud-identity.
    *
    * @generated from field: string resource_type = 1;
    */
@@ -556,7 +554,7 @@ export type Acl = Message<"flotilla.v1.Acl"> & {
   patternType: string;
 
   /**
-   * `User:alice`, `User:*`, or from feature level 13 `Group:ops`.
+   * `User:alice`, `User:*`, or `Group:ops`.
    *
    * @generated from field: string principal = 4;
    */
@@ -854,7 +852,7 @@ export type CheckAccessResponse = Message<"flotilla.v1.CheckAccessResponse"> & {
   stamp: string;
 
   /**
-   * Whether ACLs on secrets, paths and cloud identities apply: the cluster has an authorizer, and feature level 13.
+   * Whether ACLs on secrets, paths and cloud identities apply: the cluster has an authorizer.
    *
    * @generated from field: bool has_grants = 7;
    */
@@ -1084,7 +1082,7 @@ export const Security: GenService<{
     output: typeof ImportUsersResponseSchema;
   },
   /**
-   * Ends what runs in a user's name: connectors, queries, copies of dead letters and delegation tokens. Needs feature level 13.
+   * Ends what runs in a user's name: connectors, queries, copies of dead letters and delegation tokens.
    *
    * @generated from rpc flotilla.v1.Security.RevokeUser
    */
@@ -1102,8 +1100,6 @@ export const Security: GenService<{
     output: typeof ListUserGroupsResponseSchema;
   },
   /**
-   * Needs feature level 13.
-   *
    * @generated from rpc flotilla.v1.Security.AlterUserGroup
    */
   alterUserGroup: {

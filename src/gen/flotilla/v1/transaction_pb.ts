@@ -36,7 +36,7 @@ export const FindTransactionCoordinatorRequestSchema: GenMessage<FindTransaction
  */
 export type FindTransactionCoordinatorResponse = Message<"flotilla.v1.FindTransactionCoordinatorResponse"> & {
   /**
-   * COORDINATOR_NOT_AVAILABLE: try again. UNSUPPORTED_VERSION: the cluster is below feature level 6.
+   * COORDINATOR_NOT_AVAILABLE: try again.
    *
    * @generated from field: flotilla.v1.Error error = 1;
    */

@@ -76,7 +76,7 @@ export type PeerCall = Message<"flotilla.v1.PeerCall"> & {
   } | { case: undefined; value?: undefined };
 
   /**
-   * Asks the receiver to pass the call on to this broker, which the caller cannot reach. Older releases answer for themselves instead.
+   * Asks the receiver to pass the call on to this broker, which the caller cannot reach.
    *
    * @generated from field: optional int32 forward_to = 6;
    */

@@ -37,7 +37,6 @@ const finding = v.object({
   severity: v.picklist(['notice', 'degraded', 'unavailable']),
   message: v.string(),
   remedy: s.noted(v.string(), 'How to fix the problem.'),
-  mend: s.deprecated(v.string(), 'remedy'),
   count: v.number(),
   named: s.noted(s.strings, 'The first 10 at most.'),
   items: s.noted(v.optional(v.array(findingItem)), 'Set if it is about components: one item for each of them.'),
@@ -63,8 +62,6 @@ export const clusterHealth = v.object({
   topics: v.number(),
   partitions: v.object({
     ...v.entriesFromList(['total', 'healthy', 'under-replicated', 'refusing', 'unknown', 'leaderless', 'offline'], v.number()),
-    whole: s.deprecated(v.number(), 'healthy'),
-    untold: s.deprecated(v.number(), 'unknown'),
   }),
   store: s.noted(v.optional(storeHealth), 'Set if a broker has or needs a store.'),
 });

@@ -28,12 +28,13 @@ const reassignment = v.strictObject({
   pin: s.noted(v.optional(v.boolean()), 'Keeps the balancer from moving the partition again. Default: true.'),
 });
 
-const newReplica = {
+const status = v.picklist(moveStatuses);
+const addingReplica = v.object({
   brokerId: v.number(),
   share: s.noted(s.maybeNumber, "How much of the leader's log it holds, from 0 to 1."),
   behind: s.noted(s.maybeNumber, 'Entries.'),
-};
-const status = v.picklist(moveStatuses);
+  status,
+});
 export const ongoingReassignment = v.object({
   ...partition,
   topicId: v.string(),
@@ -46,10 +47,8 @@ export const reassignmentList = v.object({
     v.object({
       ...ongoingReassignment.entries,
       bytes: s.maybeNumber,
-      addingReplicas: v.array(v.object({ ...newReplica, status })),
+      addingReplicas: v.array(addingReplica),
       status,
-      newcomers: s.deprecated(v.array(v.object({ ...newReplica, state: v.string() })), 'addingReplicas'),
-      step: s.deprecated(v.string(), 'status'),
     }),
   ),
 });
@@ -62,7 +61,6 @@ export const replicaPlan = v.object({
       rack: s.maybeString,
       machine: s.maybeString,
       eligible: s.noted(v.boolean(), 'True if it is live and active.'),
-      takesPart: s.deprecated(v.boolean(), 'eligible'),
       before: load,
       after: load,
     }),

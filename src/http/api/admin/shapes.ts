@@ -9,11 +9,6 @@ export function noted<Shape extends v.GenericSchema>(shape: Shape, note: string)
   return v.pipe(shape, v.description<v.InferOutput<Shape>, string>(note));
 }
 
-/** Marks a field's schema as deprecated in the OpenAPI document, and names the field that replaces it. */
-export function deprecated<Shape extends v.GenericSchema>(shape: Shape, successor: string) {
-  return v.pipe(noted(shape, `Deprecated. Use \`${successor}\`.`), v.metadata({ deprecated: true }));
-}
-
 export function integer(min: number, max = 2 ** 31 - 1) {
   return v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max));
 }

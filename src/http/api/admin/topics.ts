@@ -157,24 +157,6 @@ function deletionSpecs({ before, partition, offsets }: v.InferOutput<typeof dele
   throw new FlotillaError('INVALID_REQUEST', 'Give either before, with or without partition, or offsets.');
 }
 
-const createPartitions = endpoint({
-  id: 'createPartitions',
-  method: 'POST',
-  path: '/api/topics/{topic}/partitions',
-  tag,
-  summary: 'Add partitions to a topic',
-  description: 'Records with a key may go to other partitions than before.',
-  input,
-  body: v.strictObject({
-    partitions: s.noted(s.integer(1), 'The new total number of partitions.'),
-    force: s.noted(v.optional(v.boolean()), 'Lets a compacted topic grow although it has records. Keys that move keep their old values.'),
-    topicId: s.topicId,
-    validateOnly: s.validateOnly,
-  }),
-  handle: ({ client, input, body: { partitions, ...options }, signal }) =>
-    client.admin.createPartitions(input.topic, partitions, { ...options, signal }),
-});
-
 export const topicEndpoints = [
   endpoint({
     id: 'listTopics',
@@ -238,8 +220,23 @@ export const topicEndpoints = [
     input: { ...input, topicId: s.topicId },
     handle: ({ client, input, signal }) => client.admin.deleteTopic(input.topic, { topicId: input.topicId, signal }),
   }),
-  createPartitions,
-  { ...createPartitions, id: 'growTopic', path: '/api/topics/{topic}/grow', successor: createPartitions.id },
+  endpoint({
+    id: 'createPartitions',
+    method: 'POST',
+    path: '/api/topics/{topic}/partitions',
+    tag,
+    summary: 'Add partitions to a topic',
+    description: 'Records with a key may go to other partitions than before.',
+    input,
+    body: v.strictObject({
+      partitions: s.noted(s.integer(1), 'The new total number of partitions.'),
+      force: s.noted(v.optional(v.boolean()), 'Lets a compacted topic grow although it has records. Keys that move keep their old values.'),
+      topicId: s.topicId,
+      validateOnly: s.validateOnly,
+    }),
+    handle: ({ client, input, body: { partitions, ...options }, signal }) =>
+      client.admin.createPartitions(input.topic, partitions, { ...options, signal }),
+  }),
   endpoint({
     id: 'setReplicationFactor',
     method: 'POST',

@@ -11,8 +11,8 @@ const streams = new WeakMap<LocalBroker, Map<string, Member>>();
 
 export async function* memberEvents(gateway: Gateway, input: MemberInput): AsyncGenerator<string> {
   await using member = await Member.join(gateway, input);
-  const open = streams.get(gateway.broker) ?? new Map<string, Member>();
-  streams.set(gateway.broker, open.set(member.id, member));
+  const open = streams.getOrInsertComputed(gateway.broker, () => new Map<string, Member>());
+  open.set(member.id, member);
   try {
     for await (const { type, ...data } of member.messages())
       yield 'records' in data ? data.records.map((record) => eventText(record)).join('') : eventText(data, { name: type });

@@ -84,12 +84,12 @@ export function reasonsOf(group: Group, partitions: readonly PartitionLag[], now
     const at = { topic: worst.topic, partition: worst.partition, offset: worst.committed };
     return [{ kind: rule.kind, message: rule.message(where, worst, group), remedy: rule.remedy, at }];
   });
-  return [...reasonsOfMembers(group), ...ofPartitions].map((reason) => ({ ...reason, mend: reason.remedy }));
+  return [...reasonsOfMembers(group), ...ofPartitions];
 }
 
-function reasonsOfMembers({ state, members, problem }: Group): Omit<Reason, 'mend'>[] {
+function reasonsOfMembers({ state, members, problem }: Group): Reason[] {
   if (problem !== undefined) return [{ kind: 'not-ready', message: `No task can run. ${problem}`, remedy: TOPOLOGY_REMEDY }];
-  const reasons: Omit<Reason, 'mend'>[] = [];
+  const reasons: Reason[] = [];
   const gone = members.find(({ connected, assigned }) => !connected && assigned.length > 0);
   if (gone !== undefined) {
     const message = `${titleOf(gone)} has lost its connection and still holds ${many(gone.assigned.length, 'partition')}.`;

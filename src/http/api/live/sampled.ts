@@ -52,8 +52,7 @@ export async function oneSample<T>(viewer: Omit<Viewer, 'fresh'>, source: Source
 }
 
 function samplerOf<T>({ client, broker }: Pick<Viewer, 'client' | 'broker'>, { key, start }: Source<T>): Sampler<T> {
-  const own = samplers.get(client) ?? new Map<string, Sampler<unknown>>();
-  samplers.set(client, own);
+  const own = samplers.getOrInsertComputed(client, () => new Map<string, Sampler<unknown>>());
   if (!own.has(key) && own.size >= MAX_SAMPLERS) {
     const unwatched = [...own].find(([, { isWatched }]) => !isWatched);
     if (unwatched === undefined)

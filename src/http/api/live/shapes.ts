@@ -67,7 +67,6 @@ const reason = v.object({
   kind: v.string(),
   message: v.string(),
   remedy: v.string(),
-  mend: s.deprecated(v.string(), 'remedy'),
   at: s.noted(
     v.optional(v.object({ topic: v.string(), partition: v.number(), offset: s.maybeNumber })),
     'The worst partition of this kind.',

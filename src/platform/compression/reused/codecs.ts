@@ -35,7 +35,7 @@ function lending(codec: Compression, decode: Decoder): Required<LendingCompressi
 
 export const brokerCompressions: readonly Required<LendingCompression>[] = [
   lending(gzipCompression, gzipDecoder()),
-  ...(zstdCompression === undefined ? [] : [lending(zstdCompression, zstdDecoder())]),
+  lending(zstdCompression, zstdDecoder()),
   lending(lz4Compression, decodeLz4),
   lending(snappyCompression, decodeSnappy),
 ];

@@ -11,7 +11,7 @@ export const decodeLz4: Decoder = (bytes, output, limit) => {
   let size = 0;
   for (const { at, length, isCompressed } of frame.blocks) {
     const start = size;
-    if (isCompressed) size = decodeLz4Block(input, at, at + length, output, start, start, Math.min(limit, start + frame.blockBytes));
+    if (isCompressed) size = decodeLz4Block(input, at, at + length, output, start, Math.min(limit, start + frame.blockBytes));
     else if (length <= limit - start) {
       new Uint8Array(output.buffer).set(bytes.subarray(at, at + length), start);
       size += length;

@@ -1,5 +1,5 @@
 /** Decodes snappy with its library. The library allocates a buffer for each block, which this decoder frees at once. */
-import { snappyLibrary } from '../../native/snappy-library.ts';
+import { snappyLibrary } from '../../native/napi-library.ts';
 import { snappyBlocks } from '../snappy-blocks.ts';
 import type { Decoder } from './decoder.ts';
 
@@ -12,7 +12,7 @@ export const decodeSnappy: Decoder = (bytes, output, limit) => {
   const plain = new Uint8Array(output.buffer);
   let to = 0;
   for (const block of blocks) {
-    const part = snappyLibrary().uncompressSync(block, OPTIONS);
+    const part = snappyLibrary().uncompressSync(block, OPTIONS) as Buffer<ArrayBuffer>;
     plain.set(part, to);
     to += part.length;
     part.buffer.transfer(0);

@@ -5,7 +5,7 @@
  */
 import type { Transform } from 'node:stream';
 import * as zlib from 'node:zlib';
-import { firstZstdFrameSize, zstdWindowBytes } from '../../../record/zstd/frames.ts';
+import { singleZstdFrame } from '../../../record/zstd-frame.ts';
 import { MAX_CHUNK_BYTES } from '../codecs.ts';
 import { DECLINED, type Decoder } from './decoder.ts';
 
@@ -35,12 +35,12 @@ export function zstdDecoder(): Decoder {
   let stream: zlib.ZstdDecompress | undefined;
   let largestWindow = 0;
   return (bytes, output, limit) => {
-    if (firstZstdFrameSize(bytes) !== bytes.length) return DECLINED;
+    const window = singleZstdFrame(bytes)?.windowBytes;
+    if (window === undefined) return DECLINED;
     if (stream?.destroyed !== false) {
       stream = quiet(zlib.createZstdDecompress());
       largestWindow = 0;
     }
-    const window = zstdWindowBytes(bytes);
     largestWindow = Math.max(largestWindow, window);
     const size = decode(stream, zlib.constants.ZSTD_e_end, bytes, output, limit);
     if (size <= window || window === largestWindow) return size;

@@ -120,7 +120,7 @@ class Comparison {
         this.#spend(1 + path.length / 20);
         if ('kind' in finding)
           differences.set(path + finding.reason, { kind: finding.kind, path: path === '#' ? '#/' : path, reason: finding.reason });
-        else if (!paths.has(finding.below)) paths.set(finding.below, path);
+        else paths.getOrInsert(finding.below, path);
       }
     }
     return [...differences.values()];

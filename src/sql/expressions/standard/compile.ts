@@ -4,10 +4,10 @@ import { must } from '../../../base/assert.ts';
 import { type JsonNode, printJson } from '../../../base/json/tree.ts';
 import { exactInterval, exactTime } from '../../collations/durations.ts';
 import { RowError, SqlError } from '../../errors.ts';
-import type { SqlType, Value } from '../../types.ts';
+import { NUMERIC, type SqlType, type Value } from '../../types.ts';
 import { concatenate } from '../arithmetic.ts';
 import { canonicalizerFor } from '../canonical.ts';
-import { parserOf } from '../casts.ts';
+import { castOf, parserOf } from '../casts.ts';
 import type { Checked, CheckedStandard, Evaluate } from '../checked.ts';
 import { exactIsoTime } from '../iso-times.ts';
 import { jsonWriterFor } from '../json-casts.ts';
@@ -116,6 +116,8 @@ function operatorBody({ operator, type, args }: CheckedStandard): (...values: ne
       return concatenate;
     case 'cast':
       return must(standardCastOf(left, type), 'a plan has a cast that does not exist', type);
+    case 'matchKey':
+      return matchKeyOf(left, type);
     case 'widen':
       return Math.fround;
     case 'narrow':
@@ -174,4 +176,19 @@ function without(json: string, key: string | number): string {
 function position(at: number): number {
   if (at < 0) throw new RowError("In PostgreSQL's dialect, a position cannot be negative. The last item of a is a[CARDINALITY(a)].");
   return at;
+}
+
+/** Returns the conversion of a guessed join key to a type of numbers. It still fails for a key that is no number. */
+function matchKeyOf(from: SqlType, to: SqlType): (value: Value) => Value {
+  const toNumber = must(castOf(from, NUMERIC), 'a guessed key converts to a number', from);
+  const narrow = must(castOf(NUMERIC, to), 'a number converts to the type of the key', to);
+  return (value) => {
+    const number = toNumber(value);
+    try {
+      return narrow(number);
+    } catch (error) {
+      if (error instanceof RowError) return null;
+      throw error;
+    }
+  };
 }

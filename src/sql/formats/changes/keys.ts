@@ -2,7 +2,6 @@
  * Reads the key of a change event as a text that identifies its row, such as `["7","red"]`. The text has only the values of the primary
  * key, so it stays the same when the key's schema changes, as when a column is renamed or widened. State stores hold these texts.
  */
-import { toBase64 } from '../../../base/base64.ts';
 import { isJson } from '../../../base/json/text.ts';
 import { type JsonNode, JsonNumber } from '../../../base/json/tree.ts';
 import { Decimal } from '../../../values/decimal.ts';
@@ -69,7 +68,7 @@ function partsOf(value: Value | JsonNode): unknown {
   if (typeof value !== 'object') return String(value);
   if (value instanceof JsonNumber) return value.text;
   if (value instanceof Decimal) return numericText(numericOf(value));
-  if (value instanceof Uint8Array) return toBase64(value);
+  if (value instanceof Uint8Array) return value.toBase64();
   const parts: (Value | JsonNode)[] = value instanceof Map ? [...value.values()] : Object.values(value);
   return parts.map(partsOf);
 }

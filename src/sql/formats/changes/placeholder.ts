@@ -2,8 +2,7 @@
  * Recognizes Debezium's default placeholder. PostgreSQL does not send a large (TOAST) value that an update left unchanged, so change
  * capture writes a placeholder of the column's type instead.
  */
-import { toBase64 } from '../../../base/base64.ts';
-import { hex, isSameBytes } from '../../../base/bytes.ts';
+import { isSameBytes } from '../../../base/bytes.ts';
 import { utf8Bytes } from '../../../values/primitives.ts';
 import type { Value } from '../../types.ts';
 
@@ -11,7 +10,7 @@ const TEXT = '__debezium_unavailable_value';
 const BYTES = utf8Bytes(TEXT);
 /** The placeholder in an array of UUIDs, which is the name-based UUID of its bytes. */
 const UUID = 'b68a35a7-17ad-35b3-af2a-ae46edb4545a';
-const TEXTS = [TEXT, UUID, toBase64(BYTES), hex(BYTES), JSON.stringify({ [TEXT]: TEXT })];
+const TEXTS = [TEXT, UUID, BYTES.toBase64(), BYTES.toHex(), JSON.stringify({ [TEXT]: TEXT })];
 /** A column whose type could not be guessed holds each string as JSON. */
 const SPELLINGS: readonly string[] = [...TEXTS, ...TEXTS.map((text) => JSON.stringify(text))];
 

@@ -71,9 +71,12 @@ function timeRetyping(from: SqlType, to: SqlType): Convert | undefined {
   return (value) => localTimestampText(msOf(value));
 }
 
-/** Converts numbers, strings and JSON by way of their text, as a database does when it alters such a column. */
+/** Converts numbers, strings and JSON by way of their text, as a database does when it alters such a column. True is 1. */
 function scalarRetyping(from: SqlType, to: SqlType): Convert | undefined {
   if (from.kind === to.kind || (from.kind === 'INTEGER' && to.kind === 'BIGINT')) return same;
+  if (from.kind === 'BOOLEAN' && NUMBER_KINDS.includes(to.kind)) return Number;
+  if (NUMBER_KINDS.includes(from.kind) && to.kind === 'BOOLEAN')
+    return (value) => (value === 0 || value === 1 ? value === 1 : unfit(to, value));
   const hasText = ({ kind }: SqlType) => NUMBER_KINDS.includes(kind) || kind === 'STRING' || kind === 'JSON';
   if (!hasText(from) || !hasText(to) || heldTime(to) !== undefined) return undefined;
   const print = NUMBER_KINDS.includes(from.kind) ? (value: Value) => numericText(value as Numeric) : scalarPrinter(from);

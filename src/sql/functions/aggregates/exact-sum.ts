@@ -15,7 +15,7 @@ type Outliers = [nans: number, infinities: number, negativeInfinities: number, n
  * The state of a sum. `partials` are in ascending order of magnitude, and add up to the exact sum of all values but the outliers. Without
  * them, `rounded` is that sum.
  *
- * Earlier releases stored only the first two items. So their states are valid here, and their workers can continue from ours.
+ * Earlier releases stored only the first two items. Their states are valid here.
  */
 export type ExactSum = [count: number, rounded: number | null, partials?: number[], outliers?: Outliers];
 

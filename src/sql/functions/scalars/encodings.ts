@@ -1,6 +1,5 @@
 /** Functions that convert between strings, bytes and numbers. */
-import { fromLenientBase64, toBase64 } from '../../../base/base64.ts';
-import { hex } from '../../../base/bytes.ts';
+import { fromLenientBase64 } from '../../../base/base64.ts';
 import { quoted } from '../../../base/format-value.ts';
 import { randomUuid } from '../../../base/ids.ts';
 import { utf8Bytes } from '../../../values/primitives.ts';
@@ -27,8 +26,8 @@ const ASCII: Encoding = {
   toBytes: (text) => fromLatin1(text.replace(/\P{ASCII}/gu, '?')) as Uint8Array,
   toText: (bytes) => toLatin1(bytes).replace(/\P{ASCII}/gu, '\ufffd'),
 };
-export const HEX: Encoding = { toBytes: hexBytes, toText: (bytes) => encodeWithinLimit(2, bytes, hex) };
-export const BASE64: Encoding = { toBytes: base64Bytes, toText: (bytes) => encodeWithinLimit(4 / 3, bytes, toBase64) };
+export const HEX: Encoding = { toBytes: hexBytes, toText: (bytes) => encodeWithinLimit(2, bytes, () => bytes.toHex()) };
+export const BASE64: Encoding = { toBytes: base64Bytes, toText: (bytes) => encodeWithinLimit(4 / 3, bytes, () => bytes.toBase64()) };
 const ENCODINGS = new Map(Object.entries({ utf8: UTF8, ascii: ASCII, hex: HEX, base64: BASE64 }));
 
 export const RANDOM_UUID = perCall('() => STRING', (site) => () => uuidOf(uuidBytes(randomUuid(() => site.host.uint32()))));
@@ -65,7 +64,7 @@ export const ENCODING_FUNCTIONS: readonly SqlFunction[] = [
   scalar(
     'MD5',
     'The MD5 hash of a text in UTF-8, as 32 hex digits in lower case.',
-    perCall('(STRING) => STRING', (site) => (text: string) => hex(site.host.md5(UTF8.toBytes(text)))),
+    perCall('(STRING) => STRING', (site) => (text: string) => site.host.md5(UTF8.toBytes(text)).toHex()),
   ),
   scalar(
     'UUID',
@@ -81,9 +80,9 @@ function findEncoding(name: string): Encoding {
   return encoding;
 }
 
-function encodeWithinLimit(factor: number, bytes: Uint8Array, write: (bytes: Uint8Array) => string): string {
+function encodeWithinLimit(factor: number, bytes: Uint8Array, write: () => string): string {
   checkLength(factor * bytes.length);
-  return write(bytes);
+  return write();
 }
 
 function encode(text: string, fromName: string, toName: string): string {
@@ -101,7 +100,7 @@ function bareHex(text: string): string {
 function hexBytes(digits: string): Uint8Array {
   if (digits.length % 2 === 1 || /[^\da-f]/i.test(digits))
     throw new RowError(`${quoted(digits)} is not hex, with two digits for each byte.`);
-  return new Uint8Array(digits.length / 2).map((_, at) => Number.parseInt(digits.slice(2 * at, 2 * at + 2), 16));
+  return Uint8Array.fromHex(digits);
 }
 
 /** Decodes base64 like Java's lenient decoders: it skips characters outside the alphabet, and stops at the padding. */

@@ -1,5 +1,5 @@
 /** PostgreSQL's functions between text and bytes. */
-import { hex, isSameBytes } from '../../../base/bytes.ts';
+import { isSameBytes } from '../../../base/bytes.ts';
 import { RowError } from '../../errors.ts';
 import { quoted } from '../../expressions/text.ts';
 import { overload, perCall, scalarsOf, withParsedArguments } from '../declare.ts';
@@ -35,7 +35,7 @@ export const ENCODING_FUNCTIONS: readonly SqlFunction[] = [
   scalar(
     'MD5',
     'The MD5 hash of bytes.',
-    perCall('(BYTES) => STRING', (site) => (bytes: Uint8Array) => hex(site.host.md5(bytes))),
+    perCall('(BYTES) => STRING', (site) => (bytes: Uint8Array) => site.host.md5(bytes).toHex()),
   ),
   scalar(
     'TO_HEX',

@@ -71,7 +71,7 @@ export class Execution {
   readonly dialect: DialectName;
   /** For each topic that is being read, a function that names the record of a row, if the row is one of that topic's. */
   readonly recordFinders: ((row: Row) => string | undefined)[] = [];
-  readonly #skipsFailures: boolean;
+  readonly skipsFailures: boolean;
   /** The error of a row that has just failed. The query stops with it after the rows before that one. */
   #failure: FlotillaError | undefined;
   readonly #memory: MemoryBudget;
@@ -90,7 +90,7 @@ export class Execution {
     this.registry = context.topics.registry;
     this.signal = signal;
     this.dialect = dialect;
-    this.#skipsFailures = skipsFailures(dialect, context.settings);
+    this.skipsFailures = skipsFailures(dialect, context.settings);
     this.quietRuntime = { ...quietRuntimeOf(context), onTruncatedTime: this.notes.truncationListenerIn(dialect) };
     this.runtime = { ...this.quietRuntime, report: (error, row) => this.#report(error, row), compact: withOwnTexts };
     this.#memory = memory;
@@ -202,7 +202,7 @@ export class Execution {
   }
 
   #report(error: unknown, row: Row | undefined): void {
-    if (this.#skipsFailures) this.countSkipped(error);
+    if (this.skipsFailures) this.countSkipped(error);
     else this.#failure ??= new FlotillaError('QUERY_FAILED', `${this.#describe(error, row)} ${SKIP_ADVICE}`, { cause: error });
   }
 

@@ -6,6 +6,7 @@ import { copyOf, isSameBytes } from '../../../base/bytes.ts';
 import { KEYLESS_RECORD } from '../../../streams/task/losses.ts';
 import type { SourceRecord } from '../../../streams/topology/node.ts';
 import { columnsIn, firstColumnOf } from '../../catalog/source.ts';
+import type { RowError } from '../../errors.ts';
 import type { Identity } from '../../expressions/compare.ts';
 import { columnsOf } from '../../expressions/walk.ts';
 import type { Key } from '../../topology/keys.ts';
@@ -26,6 +27,8 @@ interface KeyVersion {
   timestamp: number;
   /** The record's row. Null for a tombstone, and undefined for a row that fails the scan's conditions and so is not kept. */
   row: Row | null | undefined;
+  /** Set if the record could not be read. It fails the query unless a later record replaces it. */
+  failure: RowError | undefined;
   /** For DELETE: each serialized form of the key whose last record is not a tombstone. */
   spellings: readonly Uint8Array[];
   bytes: number;
@@ -77,10 +80,11 @@ export class TableFold implements Operator<PartitionRecords> {
       const decoded = this.#records.decode(record, partition);
       if (decoded?.key === null) this.#records.reportUnreadable(record, partition, KEYLESS_RECORD);
       else if (decoded !== undefined) {
-        const { key, row } = decoded;
+        const { key, row, misfit } = decoded;
+        const failure = this.#records.defersFailures ? misfit : undefined;
         const values = this.#valuesOf(key);
         for (let at = 0; at < values.length; at++) keyRow[this.#keyPlace + at] = values[at] as Value;
-        if (this.#canKeyMatch(keyRow)) this.#put(this.#identity(values), row, record, partition);
+        if (this.#canKeyMatch(keyRow)) this.#put(this.#identity(values), row, failure, record, partition);
       }
       yield;
     }
@@ -91,7 +95,8 @@ export class TableFold implements Operator<PartitionRecords> {
     for (const first of this.#versions.values()) {
       let latest = first;
       for (let other = first.next; other !== undefined; other = other.next) if (isLater(other, latest)) latest = other;
-      const { row } = latest;
+      const { row, failure } = latest;
+      if (failure !== undefined) this.#run.runtime.report(failure);
       if (!row || !test(row)) yield;
       else yield this.#step.isLocating ? [...row, locationsOf(first)] : row;
     }
@@ -113,7 +118,7 @@ export class TableFold implements Operator<PartitionRecords> {
     };
   }
 
-  #put(identity: Identity, row: Row | null, record: SourceRecord, partition: number): void {
+  #put(identity: Identity, row: Row | null, failure: RowError | undefined, record: SourceRecord, partition: number): void {
     const first = this.#versions.get(identity);
     let version = first;
     while (version !== undefined && version.partition !== partition) version = version.next;
@@ -121,18 +126,19 @@ export class TableFold implements Operator<PartitionRecords> {
     const oldBytes = version?.bytes ?? 0;
     // With a single partition, a key whose row is deleted or fails the conditions can be forgotten. With several partitions, its entry must
     // stay, to override older rows of the same key in other partitions.
-    if (!kept && this.#step.partitions === 1 && !this.#step.isLocating) {
+    if (!kept && failure === undefined && this.#step.partitions === 1 && !this.#step.isLocating) {
       this.#versions.delete(identity);
       this.#run.hold(-oldBytes, this.#advice);
       return;
     }
     if (version === undefined) {
-      version = { partition, timestamp: 0, row: null, spellings: NONE, bytes: 0, next: first };
+      version = { partition, timestamp: 0, row: null, failure: undefined, spellings: NONE, bytes: 0, next: first };
       this.#versions.set(identity, version);
     }
     version.timestamp = record.timestamp;
     version.row = kept;
-    version.bytes = ENTRY_BYTES + VERSION_BYTES + sizeOf(identity) + sizeOf(kept);
+    version.failure = failure;
+    version.bytes = ENTRY_BYTES + VERSION_BYTES + sizeOf(identity) + sizeOf(kept) + sizeOf(failure?.message);
     if (this.#step.isLocating) {
       const key = record.key as Uint8Array;
       const others = version.spellings.filter((spelling) => !isSameBytes(spelling, key));

@@ -7,7 +7,7 @@ import { RowError } from '../../errors.ts';
 import { THROW_ON_BAD_TIME } from '../../statements/settings.ts';
 import { queryFailed } from '../../topology/context.ts';
 import { isDroppedTime } from '../../topology/error-policy.ts';
-import { type DecodedRecord, RowDecoder, TimestampError } from '../../topology/records.ts';
+import { type DecodedRecord, RowDecoder, recordText, TimestampError } from '../../topology/records.ts';
 import type { Row } from '../../types.ts';
 import type { PartitionRecords } from '../data.ts';
 import type { ScanStep } from '../plan/steps.ts';
@@ -21,18 +21,22 @@ import { withOwnTexts } from './string-copies.ts';
 const SHORT_RECORD_BYTES = 256;
 
 export class RecordReader {
+  /** True if {@link decode} leaves a record's `misfit` to its caller, because a table's next record may replace it. */
+  readonly defersFailures: boolean;
   readonly #decoder: RowDecoder;
   readonly #run: Execution;
   #batch: PartitionRecords | undefined;
 
   static async open({ source, needed, width }: ScanStep, run: Execution): Promise<RecordReader> {
-    const options = { dialect: run.dialect, listener: run.notes.listenerOf(source) };
-    const reader = new RecordReader(await RowDecoder.open(source, needed, run.registry, run.signal, options), run);
+    const defersFailures = source.kind === 'TABLE' && !run.skipsFailures;
+    const options = { dialect: run.dialect, listener: run.notes.listenerOf(source), defersFailures };
+    const reader = new RecordReader(await RowDecoder.open(source, needed, run.registry, run.signal, options), run, defersFailures);
     run.recordFinders.push((row) => (row.length === width ? reader.#findRecordOf(row) : undefined));
     return reader;
   }
 
-  private constructor(decoder: RowDecoder, run: Execution) {
+  private constructor(decoder: RowDecoder, run: Execution, defersFailures: boolean) {
+    this.defersFailures = defersFailures;
     this.#decoder = decoder;
     this.#run = run;
   }
@@ -60,7 +64,7 @@ export class RecordReader {
       if ((record.value?.length ?? 0) > SHORT_RECORD_BYTES) withOwnTexts(decoded.row);
       if (decoded.misfit === undefined) return decoded;
       this.#run.data.unreadable?.(this.#decoder.source.topic, partition, record, decoded.misfit);
-      this.#run.runtime.report(decoded.misfit);
+      if (!this.defersFailures) this.#run.runtime.report(decoded.misfit);
       return decoded;
     } catch (error) {
       if (!(error instanceof RowError)) throw error;
@@ -88,6 +92,6 @@ export class RecordReader {
   }
 
   #describe({ offset }: SourceRecord, partition: number): string {
-    return `The record at offset ${offset} of partition ${partition} of ${this.#decoder.source.topic}`;
+    return recordText(this.#decoder.source, partition, offset);
   }
 }

@@ -16,6 +16,7 @@ import { digestOf, groupIdOf, type KeyedChange, type RowCodec } from './changes.
 import { taskOf } from './exchange.ts';
 import { Multisets } from './multisets.ts';
 import { type OperatorContext, unknownRowError, type ViewOperator } from './operator.ts';
+import type { Output } from './output.ts';
 
 /** A group's keys, the number of its input rows, and then the state of each aggregate. */
 export type Group = [keys: Row, rows: number, ...states: unknown[]];
@@ -40,7 +41,7 @@ export interface GroupTable {
   replaceRow?(id: string, row: Row | undefined): void;
 }
 
-/** A group that has changed since the last flush. `passedOn` is the row that later steps have for it, if any. */
+/** A group that has changed since the last flush. `passedOn` is the row that it had then, if any. */
 interface ChangedGroup {
   readonly group: Group;
   readonly passedOn: Row | undefined;
@@ -48,6 +49,7 @@ interface ChangedGroup {
 
 export class Aggregate implements ViewOperator<readonly KeyedChange[]> {
   readonly #context: OperatorContext;
+  readonly #output: Output;
   readonly #codec: RowCodec;
   readonly #keysOf: (row: Row) => Row;
   readonly #rowOf: (group: Group) => Row;
@@ -61,10 +63,11 @@ export class Aggregate implements ViewOperator<readonly KeyedChange[]> {
   /** 1 once the permanent groups exist. */
   readonly #isStarted: Counter;
 
-  constructor(context: OperatorContext, step: AggregateStep, codec: RowCodec, partitions: number, groups?: GroupTable) {
+  constructor(context: OperatorContext, output: Output, step: AggregateStep, codec: RowCodec, partitions: number, groups?: GroupTable) {
     const { store, runtime } = context;
     const { keys } = step.exchange;
     this.#context = context;
+    this.#output = output;
     this.#codec = codec;
     this.#keysOf = compileRow(keys, runtime);
     this.#rowOf = compileGroupRow(step, runtime);
@@ -111,16 +114,15 @@ export class Aggregate implements ViewOperator<readonly KeyedChange[]> {
       const exists = group[1] > 0 || this.#permanent.has(id);
       const row = exists ? this.#settle(id, group) : undefined;
       if (!exists) this.#groups.set(id, undefined);
-      if (this.#groups.replaceRow === undefined) this.#passOn(passedOn, row);
+      if (this.#groups.replaceRow === undefined) this.#passOn(id, passedOn, row);
       else this.#groups.replaceRow(id, row);
     }
     this.#changed.clear();
   }
 
-  #passOn(oldRow: Row | undefined, newRow: Row | undefined): void {
+  #passOn(id: string, oldRow: Row | undefined, newRow: Row | undefined): void {
     if (oldRow !== undefined && newRow !== undefined && isSameRow(newRow, oldRow)) return;
-    if (oldRow !== undefined) this.#context.emit(oldRow, -1);
-    if (newRow !== undefined) this.#context.emit(newRow, 1);
+    this.#output.replace(id, oldRow ?? null, newRow ?? null);
   }
 
   #beginChange(id: string, keys: Row): ChangedGroup {

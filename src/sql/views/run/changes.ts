@@ -1,5 +1,4 @@
 /** The changes that flow between the steps of a view, and the texts and ids with which they are sent and stored. */
-import { hex } from '../../../base/bytes.ts';
 import { utf8Of } from '../../../streams/state/binary.ts';
 import { structuredValues } from '../../../streams/state/values.ts';
 import type { Identity } from '../../expressions/compare.ts';
@@ -51,7 +50,7 @@ export function rowCodecOf(kept: readonly number[], width: number): RowCodec {
 }
 
 export function hashOf(text: string, host: Host): string {
-  return hex(host.md5(utf8.encode(text)));
+  return host.md5(utf8.encode(text)).toHex();
 }
 
 /** Returns a short binary string that identifies a text of JSON. Such strings are the keys of a view's state stores. */

@@ -3,6 +3,7 @@ import type { RecordHeader } from '../../../client/index.ts';
 import { COLUMNS_HEADER, type ColumnType } from '../../../contracts/sql-state.ts';
 import { utf8Bytes } from '../../../values/primitives.ts';
 import { columnsIn, type Source } from '../../catalog/source.ts';
+import { holdsJson } from '../../formats/json-nulls.ts';
 import { containsKind, heldTime, type SqlType, structOf } from '../../types.ts';
 import { scansOf, type ViewPlan } from '../plan/steps.ts';
 
@@ -17,7 +18,7 @@ export function columnHeadersOf(view: Source, { root }: ViewPlan): RecordHeader[
   const trustsTimes = scansOf(root).every(({ source }) => hasTypedTimes(source));
   const columns = columnsIn(view, 'value');
   const isHidden = (type: SqlType) =>
-    HIDDEN_KINDS.some((kind) => containsKind(type, kind)) || (type.kind === 'JSON' && !type.isGuessed) || (trustsTimes && heldTime(type));
+    HIDDEN_KINDS.some((kind) => containsKind(type, kind)) || holdsJson(type) || (trustsTimes && heldTime(type));
   if (view.value.format.name !== 'JSON' || !columns.some(({ type }) => isHidden(type))) return [];
   return [{ key: COLUMNS_HEADER, value: utf8Bytes(JSON.stringify(columnTypeOf(structOf(columns), trustsTimes))) }];
 }

@@ -79,7 +79,9 @@ class Sender implements ViewOperator<Change> {
     }
     this.#context.beginRow(weight);
     if (!fits(text, this.#context)) return;
-    this.#buffered.set(text, { id: this.#idOf(row, text), weight });
+    const id = this.#idOf(row, text);
+    if (!this.#context.endRow()) return;
+    this.#buffered.set(text, { id, weight });
     this.#bufferedChars += text.length;
     // An update is a delete followed by an insert. Stopping only after an insert keeps the two together, so the row never vanishes.
     const excess = Math.max(this.#buffered.size / MAX_BUFFERED_ROWS, this.#bufferedChars / MAX_BUFFERED_CHARS);

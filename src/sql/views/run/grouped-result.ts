@@ -10,7 +10,8 @@ import type { Row } from '../../types.ts';
 import type { AggregateStep, StatelessStep, ViewStep } from '../plan/steps.ts';
 import { Aggregate, compileGroupRow, type Group, type GroupTable } from './aggregate.ts';
 import { type KeyedChange, rowCodecOf } from './changes.ts';
-import type { OperatorContext, ViewGraph, ViewOperator } from './operator.ts';
+import type { OperatorContext, ViewGraph } from './operator.ts';
+import type { Output, StatefulOperator } from './output.ts';
 import { Result, STRAYS_INPUT, type ViewTopic } from './result.ts';
 import { compileStep } from './stateless.ts';
 
@@ -43,27 +44,29 @@ export function compileViewRow({ aggregate, following }: FinalGrouping, given: V
   return (group) => steps.reduce((row, project) => project(row), groupRowOf(group));
 }
 
-export class GroupedResult implements ViewOperator<readonly KeyedChange[]> {
+export class GroupedResult implements StatefulOperator {
+  readonly #context: OperatorContext;
+  readonly #output: Output;
+  readonly #steps: readonly ReturnType<typeof compileStep>[];
   readonly #aggregate: Aggregate;
   readonly #result: Result;
 
-  constructor(context: OperatorContext, { aggregate, following }: FinalGrouping, topic: ViewTopic, partitions: number) {
+  constructor(context: OperatorContext, output: Output, { aggregate, following }: FinalGrouping, topic: ViewTopic, partitions: number) {
     const result = new Result(context, topic);
-    const steps = following.map((step) => compileStep(step, context.runtime));
     const groups: GroupTable = {
       get: (id) => result.groupOf(id),
       set: (id, group) => result.setGroup(id, group),
-      replaceRow(id, groupRow) {
-        context.beginGroup(id);
-        let row: Row | undefined = groupRow;
-        for (const rowsOf of steps) if (row !== undefined) [row] = rowsOf(row);
-        result.replaceRow(id, row);
-      },
+      replaceRow: (id, groupRow) => this.#replaceRow(id, groupRow),
     };
     const { kept, input } = aggregate.exchange;
-    this.#aggregate = new Aggregate(context, aggregate, rowCodecOf(kept, input.width), partitions, groups);
+    this.#context = context;
+    this.#output = output;
+    this.#steps = following.map((step) => compileStep(step, context.runtime));
+    this.#aggregate = new Aggregate(context, output, aggregate, rowCodecOf(kept, input.width), partitions, groups);
     this.#result = result;
   }
+
+  readonly release = (id: string, groupRow: Row | null): void => this.#replaceRow(id, groupRow ?? undefined);
 
   process(changes: readonly KeyedChange[], input: number): void {
     if (input === STRAYS_INPUT) this.#result.process(changes, input);
@@ -82,5 +85,15 @@ export class GroupedResult implements ViewOperator<readonly KeyedChange[]> {
 
   wakeAtMs(): number {
     return this.#result.wakeAtMs();
+  }
+
+  #replaceRow(id: string, groupRow: Row | undefined): void {
+    let row = groupRow;
+    const compute = () => {
+      this.#context.beginRow(1);
+      for (const rowsOf of this.#steps) if (row !== undefined) [row] = rowsOf(row);
+    };
+    if (this.#output.tryInPlace(id, groupRow ?? null, compute)) this.#result.replaceRow(id, row);
+    else this.#result.keepRow(id);
   }
 }

@@ -15,6 +15,7 @@ import type { Exchange, JoinStep } from '../plan/steps.ts';
 import { digestOf, idOfIdentity, type KeyedChange, type RowCodec, rowCodecOf } from './changes.ts';
 import { type Entry, Multisets } from './multisets.ts';
 import type { OperatorContext, ViewOperator } from './operator.ts';
+import type { Output } from './output.ts';
 
 /**
  * How many stored rows the join reads before its task can commit. One change may match millions of rows, so the rest of the work waits in
@@ -61,6 +62,7 @@ export function compileJoinId({ keys }: Exchange, runtime: Runtime): (row: Row, 
 
 export class Join implements ViewOperator<readonly KeyedChange[]> {
   readonly #context: OperatorContext;
+  readonly #output: Output;
   readonly #isMark: boolean;
   readonly #left: Side;
   readonly #right: Side;
@@ -70,7 +72,7 @@ export class Join implements ViewOperator<readonly KeyedChange[]> {
   #budget = 0;
   #receivedChars = 0;
 
-  constructor(context: OperatorContext, { type, left, right, conditions }: JoinStep) {
+  constructor(context: OperatorContext, output: Output, { type, left, right, conditions }: JoinStep) {
     const sideOf = (prefix: string, { input, kept }: Exchange, isPreserved: boolean): Side => ({
       rows: new Multisets(context.store, prefix),
       codec: rowCodecOf(kept, input.width),
@@ -79,6 +81,7 @@ export class Join implements ViewOperator<readonly KeyedChange[]> {
       received: new Map(),
     });
     this.#context = context;
+    this.#output = output;
     this.#isMark = type === 'mark';
     this.#left = sideOf('l', left, type === 'left' || type === 'outer' || type === 'mark');
     this.#right = sideOf('r', right, type === 'right' || type === 'outer');
@@ -132,7 +135,7 @@ export class Join implements ViewOperator<readonly KeyedChange[]> {
     const own = isLeft ? this.#left : this.#right;
     const row = own.codec.decode(text);
     if (id.startsWith(NO_KEY)) {
-      if (own.isPreserved) this.#context.emit(this.#unmatchedRow(row, isLeft), weight);
+      if (own.isPreserved) this.#output.add(this.#unmatchedRow(row, isLeft), weight);
       return true;
     }
     const key = digestOf(text, this.#context.runtime.host);
@@ -146,8 +149,8 @@ export class Join implements ViewOperator<readonly KeyedChange[]> {
     if (needsPairs && !this.#pairWithOtherSide(change, row, entryChange)) return false;
     const matches = needsPairs ? change.matches : (before?.matches ?? 0);
     own.rows.put(id, { key, text, count, matches: own.isPreserved ? matches : 0 });
-    if (own.isPreserved && matches === 0) this.#context.emit(this.#unmatchedRow(row, isLeft), weight);
-    else if (own.isPreserved && this.#isMark) this.#context.emit([...row, true], weight);
+    if (own.isPreserved && matches === 0) this.#output.add(this.#unmatchedRow(row, isLeft), weight);
+    else if (own.isPreserved && this.#isMark) this.#output.add([...row, true], weight);
     return true;
   }
 
@@ -164,7 +167,7 @@ export class Join implements ViewOperator<readonly KeyedChange[]> {
       this.#context.beginRow(weight);
       if (!this.#isMatch(pair)) continue;
       change.matches++;
-      if (!this.#isMark) this.#context.emit(pair, weight * entry.count);
+      if (!this.#isMark) this.#output.add(pair, weight * entry.count);
       if (other.isPreserved && entryChange !== 0) this.#countMatch(id, entry, otherRow, !isLeft, entryChange);
     }
     return true;
@@ -175,8 +178,8 @@ export class Join implements ViewOperator<readonly KeyedChange[]> {
     const matches = entry.matches + change;
     (isLeft ? this.#left : this.#right).rows.put(id, { ...entry, matches });
     if (entry.matches > 0 && matches > 0) return;
-    this.#context.emit(this.#unmatchedRow(row, isLeft), -change * entry.count);
-    if (this.#isMark) this.#context.emit([...row, true], change * entry.count);
+    this.#output.add(this.#unmatchedRow(row, isLeft), -change * entry.count);
+    if (this.#isMark) this.#output.add([...row, true], change * entry.count);
   }
 
   #unmatchedRow(row: Row, isLeft: boolean): Row {

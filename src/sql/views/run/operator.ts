@@ -10,7 +10,6 @@ import { queryFailed } from '../../topology/context.ts';
 import { withRowValues } from '../../topology/error-policy.ts';
 import type { Row } from '../../types.ts';
 import type { Change } from './changes.ts';
-import { ProvisionalFailures } from './provisional-failures.ts';
 
 /** What is needed to add a view's nodes to a topology. */
 export interface ViewGraph {
@@ -20,8 +19,18 @@ export interface ViewGraph {
   /** The number of tasks of each step with state. */
   readonly partitions: number;
   readonly onError: Policy;
-  /** While an operator passes on rows that come from aggregates, this has its failures, to which the following steps add theirs. */
-  readonly provisional: { current: ProvisionalFailures | undefined };
+  /** Returns false while a new view has yet to read the records that its inputs had. */
+  hasCaughtUp(): boolean;
+  /** The trial that is running, if any. Tasks run one at a time, so they share it. */
+  readonly trial: { current: Trial | undefined };
+}
+
+/** Receives the failures of the steps that a row passes, instead of the view's error policy. See `output.ts`. */
+export interface Trial {
+  /** The first failure. The steps pass nothing on after it. */
+  failure?: { readonly error: unknown };
+  /** If set, no failure is noted, and a failed expression is null. */
+  readonly ignoresFailures?: true;
 }
 
 /** What a step of a view does in one task. The optional methods mean the same as in the stream engine's `Operator`. */
@@ -42,9 +51,6 @@ export class OperatorContext {
   #hasFailed = false;
   /** The current row's failure, until it is handled. */
   #failure: { readonly error: unknown } | undefined;
-  /** Set if a failure of the current row is provisional. */
-  #provisional: ProvisionalFailures | undefined;
-  #groupId: string | undefined;
 
   constructor(step: Step, view: ViewGraph) {
     this.step = step;
@@ -65,32 +71,27 @@ export class OperatorContext {
     this.endRow();
     this.#weight = weight;
     this.#hasFailed = false;
-    this.#provisional = undefined;
-    this.#groupId = undefined;
   }
 
-  /** Like {@link beginRow}, for a step that evaluates a row again when it is deleted, and so can take back a provisional failure. */
-  beginDerivedRow(weight: number): void {
-    this.beginRow(weight);
-    this.#provisional = this.#view.provisional.current;
+  /**
+   * Hands a failure of the current row to the running trial, or else to the view's error policy. Returns false if a trial has failed, and
+   * the row must not be passed on.
+   * @throws QueryFailedError if the policy stops the view
+   */
+  endRow(): boolean {
+    const trial = this.#view.trial.current;
+    const failure = this.#failure;
+    if (failure !== undefined) {
+      this.#failure = undefined;
+      if (trial === undefined && this.#weight > 0) this.fail(failure.error);
+      if (trial !== undefined && !trial.ignoresFailures) trial.failure ??= failure;
+    }
+    return trial?.failure === undefined;
   }
 
-  /** Like {@link beginRow}, for the new row of a group. It takes back the failure of the group's old row. */
-  beginGroup(id: string): void {
-    this.beginDerivedRow(1);
-    this.#provisional?.forgetGroup(id);
-    this.#groupId = id;
-  }
-
-  /** Applies the view's error policy if the current row has failed. @throws QueryFailedError if that stops the view */
-  endRow(): void {
-    if (this.#failure === undefined) return;
-    const { error } = this.#failure;
-    this.#failure = undefined;
-    if (this.#provisional === undefined) {
-      if (this.#weight > 0) this.step.failed(error, NO_ITEM);
-    } else if (this.#groupId === undefined) this.#provisional.addRow(this.#weight, error);
-    else this.#provisional.addGroup(this.#groupId, error);
+  /** Applies the view's error policy. @throws QueryFailedError if that stops the view */
+  fail(error: unknown): void {
+    this.step.failed(error, NO_ITEM);
   }
 
   readonly report: Runtime['report'] = (error, row) => {
@@ -105,26 +106,23 @@ export class OperatorContext {
   };
 
   forward(value: unknown): void {
-    this.endRow();
-    this.step.forward(itemOf(null, undefined, value, 0));
+    if (this.endRow()) this.step.forward(itemOf(null, undefined, value, 0));
   }
 }
 
 /**
  * Adds a node with a view's operator. An error that the operator throws stops the query whatever its error policy is. The operator may
- * have applied a part of its input, and the view would stay wrong. `isProvisional` marks a node with a store whose rows come from
- * aggregates.
+ * have applied a part of its input, and the view would stay wrong.
  */
 export function addNode<Input>(
   view: ViewGraph,
-  { isProvisional = false, ...spec }: Omit<NodeSpec, 'create'> & { readonly isProvisional?: boolean },
+  spec: Omit<NodeSpec, 'create'>,
   create: (context: OperatorContext) => ViewOperator<Input>,
 ): Node {
   const createOperator = (step: Step): Operator => {
     if (spec.layout !== undefined) step.store.trackSize();
     const context = new OperatorContext(step, view);
-    const operator = adapted(create(context), context);
-    return isProvisional ? withProvisionalFailures(operator, context, view) : operator;
+    return adapted(create(context), context);
   };
   // Changes add up to the same rows in whatever order the partitions deliver them, so no task waits for event time.
   return view.graph.add({ ...spec, ignoresOrder: true, create: createOperator });
@@ -155,29 +153,6 @@ function adapted<Input>(operator: ViewOperator<Input>, context: OperatorContext)
       },
     }),
     ...(operator.wakeAtMs && { wakeAtMs: operator.wakeAtMs.bind(operator) }),
-  };
-}
-
-/** Collects the provisional failures of an operator's rows, and applies the error policy to those that become final. */
-function withProvisionalFailures(operator: Operator, context: OperatorContext, { provisional }: ViewGraph): Operator {
-  const failures = new ProvisionalFailures(context.store, () => context.nowMs);
-  const collecting = <Result>(work: () => Result): Result => {
-    provisional.current = failures;
-    try {
-      return work();
-    } finally {
-      provisional.current = undefined;
-    }
-  };
-  return {
-    process: (item, side) => collecting(() => operator.process(item, side)),
-    flush: () => collecting(() => operator.flush?.()),
-    drain(limit) {
-      const error = failures.takeFinal();
-      if (error !== undefined) context.step.failed(error, NO_ITEM);
-      return collecting(() => operator.drain?.(limit) ?? false);
-    },
-    wakeAtMs: () => Math.min(failures.dueAtMs, operator.wakeAtMs?.() ?? Number.POSITIVE_INFINITY),
   };
 }
 

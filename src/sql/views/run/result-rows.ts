@@ -17,7 +17,7 @@ export interface ResultRows {
   /**
    * The record key under which a view with key columns has written the row, or an empty string. It is stored because equal values can be
    * written differently, and the row's tombstone needs the same bytes. A group never changes the values of its key, so an entry with a
-   * group needs the record key only once a change of its published row has been queued.
+   * group needs the record key only once a change of its published row has been queued or held.
    */
   recordKey: string;
   /** True while the id waits in the queue of rows to publish. */

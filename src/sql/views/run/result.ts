@@ -13,6 +13,7 @@ import { bytesOf, utf8Of } from '../../../streams/state/binary.ts';
 import type { Section } from '../../../streams/state/store.ts';
 import { type DueEntry, TimeQueue } from '../../../streams/state/time-queue.ts';
 import { type Codec, structuredValues } from '../../../streams/state/values.ts';
+import type { JsonNulls } from '../../formats/json-nulls.ts';
 import type { Writer } from '../../formats/layout.ts';
 import type { Row } from '../../types.ts';
 import type { Group } from './aggregate.ts';
@@ -30,6 +31,7 @@ export interface ViewTopic {
   readonly codec: Codec<ResultRows>;
   readonly writeValue: Writer;
   readonly headers: readonly RecordHeader[];
+  readonly jsonNulls: JsonNulls | undefined;
   /** False while the view is being built to replace another. Once it is true, it stays true. */
   isLive(): boolean;
 }
@@ -80,7 +82,7 @@ export class Result implements ViewOperator<readonly KeyedChange[]> {
     return this.#rows.get(id)?.group;
   }
 
-  /** Stores a group with an id's row, or deletes it. A call of {@link replaceRow} must follow before the commit. */
+  /** Stores a group with an id's row, or deletes it. {@link replaceRow} or {@link keepRow} must follow before the commit. */
   setGroup(id: string, group: Group | undefined): void {
     const rows = this.#rows.get(id) ?? emptyRows();
     rows.group = group;
@@ -94,6 +96,13 @@ export class Result implements ViewOperator<readonly KeyedChange[]> {
     const isKept = text !== undefined && fits(text, this.#context);
     changed.rows.versions = isKept ? [{ text, count: 1 }] : [];
     changed.row = isKept ? row : undefined;
+  }
+
+  /** Keeps an id's row although its group has changed. */
+  keepRow(id: string): void {
+    const rows = this.#rows.get(id) as ResultRows;
+    // An entry without a record key may be stored as its group alone, from which the row would be computed again.
+    if (rows.publishedCopies > 0) rows.recordKey ||= this.#topic.keys.keyOf(id, decodeRow(rows, undefined), 1);
   }
 
   flush(): void {
@@ -233,7 +242,7 @@ export class Result implements ViewOperator<readonly KeyedChange[]> {
     const partition = this.#partitionOf(keyBytes);
     this.#context.beginRow(1);
     try {
-      this.#send(keyBytes, row && this.#topic.writeValue(row), partition);
+      this.#send(keyBytes, row, partition);
     } catch (error) {
       this.#context.report(error);
       if (row !== null) this.#write(key, null);
@@ -244,8 +253,10 @@ export class Result implements ViewOperator<readonly KeyedChange[]> {
     return partitionForKey(key, this.#context.step.partitionsOf(this.#topic.name));
   }
 
-  #send(key: Uint8Array, value: Uint8Array | string | null, partition: number): void {
-    const { name: topic, headers } = this.#topic;
+  #send(key: Uint8Array, row: Row | null, partition: number): void {
+    const { name: topic, headers: constant, jsonNulls, writeValue } = this.#topic;
+    const value = row && writeValue(row);
+    const headers = (row && jsonNulls?.headersOf(row, constant)) ?? constant;
     this.#context.step.send({ topic, key, value, timestamp: this.#context.nowMs, headers, partition });
   }
 }

@@ -13,6 +13,7 @@ import type { SessionsStep } from '../plan/steps.ts';
 import { digestOf, type KeyedChange, type RowCodec } from './changes.ts';
 import { Multisets } from './multisets.ts';
 import { type OperatorContext, unknownRowError, type ViewOperator } from './operator.ts';
+import type { Output } from './output.ts';
 
 /** The times of a session's first and last rows. */
 interface Session {
@@ -28,14 +29,16 @@ const timeOfKey = (key: string) => timeAt(key.slice(0, TIME_CHARS), 0) - TIME_BI
 
 export class Sessions implements ViewOperator<readonly KeyedChange[]> {
   readonly #context: OperatorContext;
+  readonly #output: Output;
   readonly #step: SessionsStep;
   readonly #codec: RowCodec;
   readonly #timeOf: Evaluate;
   readonly #rows: Multisets;
   readonly #sessions: Trees;
 
-  constructor(context: OperatorContext, step: SessionsStep, codec: RowCodec) {
+  constructor(context: OperatorContext, output: Output, step: SessionsStep, codec: RowCodec) {
     this.#context = context;
+    this.#output = output;
     this.#step = step;
     this.#codec = codec;
     this.#timeOf = compileItem(step.time, context.runtime);
@@ -49,7 +52,7 @@ export class Sessions implements ViewOperator<readonly KeyedChange[]> {
       this.#context.beginRow(weight);
       const time = this.#timeOf(row) as number | null;
       if (time === null) {
-        this.#context.emit([...row, null, null], weight);
+        this.#output.add([...row, null, null], weight);
         continue;
       }
       const session = weight > 0 ? this.#openSession(id, time) : this.#sessionAtOrBefore(id, time);
@@ -108,7 +111,7 @@ export class Sessions implements ViewOperator<readonly KeyedChange[]> {
   }
 
   #emit(row: Row, { first, last }: Session, weight: number): void {
-    this.#context.emit([...row, first, this.#step.showsEnd ? last + this.#step.gapMs : null], weight);
+    this.#output.add([...row, first, this.#step.showsEnd ? last + this.#step.gapMs : null], weight);
   }
 
   /** Returns the last session that starts at or before this time. */

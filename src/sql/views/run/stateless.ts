@@ -14,7 +14,7 @@ export function createStatelessOperator(step: StatelessStep, context: OperatorCo
   const rowsOf = compileStep(step, context.runtime);
   return {
     process({ row, weight }) {
-      context.beginDerivedRow(weight);
+      context.beginRow(weight);
       for (const made of rowsOf(row)) if (made !== undefined) context.emit(made, weight);
     },
   };

@@ -14,6 +14,7 @@ import type { TemporalFilterStep } from '../plan/steps.ts';
 import type { KeyedChange, RowCodec } from './changes.ts';
 import { Multisets } from './multisets.ts';
 import type { OperatorContext, ViewOperator } from './operator.ts';
+import type { Output } from './output.ts';
 
 /** The end of the time that is searched, which is in the year 2248. */
 const END_OF_TIME_MS = 2 ** 43;
@@ -23,6 +24,7 @@ type Condition = (row: Row) => boolean;
 
 export class TemporalFilter implements ViewOperator<readonly KeyedChange[]> {
   readonly #context: OperatorContext;
+  readonly #output: Output;
   readonly #codec: RowCodec;
   readonly #passes: Condition;
   readonly #thresholds: readonly Condition[];
@@ -33,9 +35,10 @@ export class TemporalFilter implements ViewOperator<readonly KeyedChange[]> {
   /** No stored row is due before this time. */
   #nextDueMs = 0;
 
-  constructor(context: OperatorContext, { conditions, thresholds }: TemporalFilterStep, codec: RowCodec) {
+  constructor(context: OperatorContext, output: Output, { conditions, thresholds }: TemporalFilterStep, codec: RowCodec) {
     const runtime = { ...context.runtime, host: { ...context.runtime.host, wallMs: () => this.#assumedMs } };
     this.#context = context;
+    this.#output = output;
     this.#codec = codec;
     this.#passes = compileCondition(allOf(conditions), runtime);
     this.#thresholds = thresholds.map((threshold) => compileCondition(threshold, { ...runtime, report: () => {} }));
@@ -49,7 +52,7 @@ export class TemporalFilter implements ViewOperator<readonly KeyedChange[]> {
       const row = this.#codec.decode(text);
       const moments = this.#momentsOf(row);
       this.#context.beginRow(weight);
-      if (this.#passesAt(row, moments, this.#clock.value)) this.#context.emit(row, weight);
+      if (this.#passesAt(row, moments, this.#clock.value)) this.#output.add(row, weight);
       this.#storeUntilNextMoment({ id, text, weight }, moments);
     }
   }
@@ -68,7 +71,7 @@ export class TemporalFilter implements ViewOperator<readonly KeyedChange[]> {
       const moments = this.#momentsOf(row);
       this.#context.beginRow(-1);
       const change = Number(this.#passesAt(row, moments, dueMs)) - Number(this.#passesAt(row, moments, dueMs - 1));
-      if (change !== 0) this.#context.emit(row, change * entry.count);
+      if (change !== 0) this.#output.add(row, change * entry.count);
       this.#storeUntilNextMoment({ id: entry.key.slice(TIME_CHARS), text: entry.text, weight: entry.count }, moments);
     }
     return true;

@@ -9,6 +9,7 @@ import type { TopNStep } from '../plan/steps.ts';
 import { digestOf, type KeyedChange, type RowCodec } from './changes.ts';
 import { Multisets } from './multisets.ts';
 import type { OperatorContext, ViewOperator } from './operator.ts';
+import type { Output } from './output.ts';
 
 /** Copies of a row in the step's result. `rank` is null if the step does not show ranks. */
 interface RankedRow {
@@ -25,18 +26,20 @@ interface Ranking {
 
 export class TopN implements ViewOperator<readonly KeyedChange[]> {
   readonly #context: OperatorContext;
+  readonly #output: Output;
   readonly #step: TopNStep;
   readonly #codec: RowCodec;
   readonly #sortTextOf: (row: Row) => string;
   readonly #sorted: Multisets;
 
-  constructor(context: OperatorContext, step: TopNStep, codec: RowCodec) {
+  constructor(context: OperatorContext, output: Output, step: TopNStep, codec: RowCodec) {
     const valuesOf = compileRow(
       step.orderBy.map(({ expression }) => expression),
       context.runtime,
     );
     const sortText = sortTextOf(step.orderBy);
     this.#context = context;
+    this.#output = output;
     this.#step = step;
     this.#codec = codec;
     this.#sortTextOf = (row) => sortText(valuesOf(row));
@@ -89,7 +92,7 @@ export class TopN implements ViewOperator<readonly KeyedChange[]> {
   #emitExcess(rows: Ranking['rows'], others: Ranking['rows'], sign: 1 | -1): void {
     for (const [name, { text, rank, copies }] of rows) {
       const excess = copies - (others.get(name)?.copies ?? 0);
-      if (excess > 0) this.#context.emit([...this.#codec.decode(text), rank], sign * excess);
+      if (excess > 0) this.#output.add([...this.#codec.decode(text), rank], sign * excess);
     }
   }
 }

@@ -13,6 +13,7 @@ import { layoutOf, type Source } from '../../catalog/source.ts';
 import { writerOf } from '../../catalog/view-records.ts';
 import type { Runtime } from '../../expressions/checked.ts';
 import { openWriter } from '../../formats/index.ts';
+import { JsonNulls } from '../../formats/json-nulls.ts';
 import type { Plan } from '../../plan/steps.ts';
 import { policiesOf } from '../../topology/error-policy.ts';
 import { compileRow } from '../../topology/evaluation.ts';
@@ -20,12 +21,13 @@ import type { BuildOptions } from '../../topology/options.ts';
 import type { Row } from '../../types.ts';
 import { type Exchange, exchangesOf, inputsOf, type StatefulStep, stepsOf, type ViewPlan, type ViewStep } from '../plan/steps.ts';
 import { Aggregate } from './aggregate.ts';
-import { type Change, digestOf, groupIdOf, type KeyedChange, type RowCodec, rowCodecOf } from './changes.ts';
+import { type Change, digestOf, groupIdOf, type RowCodec, rowCodecOf } from './changes.ts';
 import { columnHeadersOf } from './column-types.ts';
 import { addExchange, type ExchangeSpec } from './exchange.ts';
 import { compileViewRow, type FinalGrouping, finalGroupingOf, GroupedResult } from './grouped-result.ts';
 import { compileJoinId, Join } from './join.ts';
-import { addNode, type OperatorContext, type ViewGraph, type ViewOperator } from './operator.ts';
+import { addNode, type OperatorContext, type ViewGraph } from './operator.ts';
+import { addStatefulNode, type Output, type StatefulOperator } from './output.ts';
 import { recordKeysOf } from './record-keys.ts';
 import { Result, type ViewTopic } from './result.ts';
 import { type ResultRows, resultRowsCodecOf } from './result-rows.ts';
@@ -53,7 +55,8 @@ export async function buildViewTopology(plan: Plan, options: BuildOptions): Prom
     runtime,
     partitions: view.partitions,
     onError: policies.onError,
-    provisional: { current: undefined },
+    hasCaughtUp: options.hasCaughtUp ?? (() => true),
+    trial: { current: undefined },
   };
   const nodes = new Map<ViewStep, Node>();
   const grouping = view.isPartitionedByKey ? finalGroupingOf(view.root) : undefined;
@@ -85,12 +88,8 @@ function addStep(view: ViewGraph, step: Exclude<ViewStep, { kind: 'scan' }>, par
     return addNode<Change>(view, { kind, parents }, (context) => ({ process: (change) => context.forward(change) }));
   if ('input' in step) return addNode(view, { kind, parents }, (context) => createStatelessOperator(step, context));
   const inputs = exchangesOf(step).map((exchange, side) => addExchange(view, parents[side] as Node, exchangeSpecOf(step, exchange, side)));
-  const spec = { kind, name: step.name, parents: inputs, layout: `view ${kind}`, isProvisional: stepsOf(step).some(hasAggregates) };
-  return addNode(view, spec, (context) => createStatefulOperator(step, context, view.partitions));
-}
-
-function hasAggregates(step: ViewStep): boolean {
-  return step.kind === 'aggregate' && step.aggregates.length > 0;
+  const spec = { kind, name: step.name, parents: inputs, layout: `view ${kind}` };
+  return addStatefulNode(view, spec, (context, output) => createStatefulOperator(step, context, output, view.partitions));
 }
 
 function codecOf({ input, kept }: Exchange): RowCodec {
@@ -114,27 +113,28 @@ function compileGroupId({ keys }: Exchange, runtime: Runtime): (row: Row) => str
   return (row) => idOf(valuesOf(row));
 }
 
-function createStatefulOperator(step: StatefulStep, context: OperatorContext, partitions: number): ViewOperator<readonly KeyedChange[]> {
+function createStatefulOperator(step: StatefulStep, context: OperatorContext, output: Output, partitions: number): StatefulOperator {
   switch (step.kind) {
     case 'aggregate':
-      return new Aggregate(context, step, codecOf(step.exchange), partitions);
+      return new Aggregate(context, output, step, codecOf(step.exchange), partitions);
     case 'join':
-      return new Join(context, step);
+      return new Join(context, output, step);
     case 'top-n':
-      return new TopN(context, step, codecOf(step.exchange));
+      return new TopN(context, output, step, codecOf(step.exchange));
     case 'sessions':
-      return new Sessions(context, step, codecOf(step.exchange));
+      return new Sessions(context, output, step, codecOf(step.exchange));
     case 'temporal-filter':
-      return new TemporalFilter(context, step, codecOf(step.exchange));
+      return new TemporalFilter(context, output, step, codecOf(step.exchange));
   }
 }
 
 async function openViewTopic(plan: ViewPlan, sink: Source, codec: Codec<ResultRows>, options: BuildOptions): Promise<ViewTopic> {
   const { application, registry, signal, host, isLive = () => true } = options;
   const keys = recordKeysOf(sink, plan.keyColumns, host);
-  const writeValue = await openWriter(layoutOf(sink, 'value'), registry, signal);
+  const layout = layoutOf(sink, 'value');
+  const writeValue = await openWriter(layout, registry, signal);
   const headers = [{ key: VIEW_HEADER, value: bytesOf(writerOf(application)) }, ...columnHeadersOf(sink, plan)];
-  return { name: sink.topic, keys, codec, writeValue, headers, isLive };
+  return { name: sink.topic, keys, codec, writeValue, headers, jsonNulls: JsonNulls.of(layout), isLive };
 }
 
 /** `parent` passes on the input of `grouping`, or without one the view's rows. */
@@ -142,15 +142,8 @@ function addResult(view: ViewGraph, parent: Node, grouping: FinalGrouping | unde
   const byKey: ExchangeSpec = { name: RESULT_STORE, codec: structuredValues as RowCodec, compileId: () => topic.keys.idOf };
   const exchange = grouping === undefined ? byKey : exchangeSpecOf(grouping.aggregate, grouping.aggregate.exchange, 0);
   const parents = [addExchange(view, parent, exchange), addStrayReader(view, topic.name, writer, topic.keys)];
-  const spec = {
-    kind: 'result',
-    name: RESULT_STORE,
-    parents,
-    layout: 'view result',
-    sink: topic.name,
-    isProvisional: grouping !== undefined,
-  };
-  return addNode(view, spec, (context) =>
-    grouping === undefined ? new Result(context, topic) : new GroupedResult(context, grouping, topic, view.partitions),
+  const spec = { kind: 'result', name: RESULT_STORE, parents, layout: 'view result', sink: topic.name };
+  return addStatefulNode(view, spec, (context, output) =>
+    grouping === undefined ? new Result(context, topic) : new GroupedResult(context, output, grouping, topic, view.partitions),
   );
 }

@@ -169,7 +169,6 @@ describe.each(KINDS)('with %s', (kind) => {
   it.each([
     ['date', `'0000-00-00'`, 'a date that no calendar has', null],
     ['datetime NOT NULL', `'2024-00-05'`, 'a date that no calendar has', 0],
-    ['boolean', '2', 'a BOOLEAN that is neither 0 nor 1', true],
   ])('stops at a %s of %s, until the user lets it be replaced', async (type, value, reason, replacement) => {
     const { start, create, sql, failure, changes, connect } = await setUp(server(), '');
     await start();

@@ -13,7 +13,6 @@ import { applyGroupRecords, noGroups } from '../../../../src/coordinator/group/s
 import { decodeGroups, encodeGroups } from '../../../../src/coordinator/group/state/checkpoint.ts';
 import { numberOf, partitionKey, topicOf } from '../../../../src/coordinator/group/state/partition-key.ts';
 import { type GroupRecord, groupCodec } from '../../../../src/coordinator/group/state/records.ts';
-import { KAFKA_PARITY_LEVEL } from '../../../../src/metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../../src/metadata/image.ts';
 import { decodeRecords, encodeRecords } from '../../../../src/rsm/codec.ts';
 import { history, topics as topicsOfHistories } from '../arbitrary.ts';
@@ -21,7 +20,6 @@ import { Topics } from '../fixtures.ts';
 import { decoded } from '../kafka-reader.ts';
 
 const NOW_MS = 1_800_000_000_000;
-const raised = ({ store }: Topics): MetadataImage => ({ ...store.image, featureLevel: KAFKA_PARITY_LEVEL });
 
 class Replica {
   state = noGroups;
@@ -48,22 +46,22 @@ class Replica {
   }
 }
 
-test('a reader that follows the end knows exactly the committed offsets, whenever the level is raised', async () => {
-  const before = { ...topicsOfHistories.store.image, featureLevel: KAFKA_PARITY_LEVEL - 1 };
-  const property = fc.property(history, fc.nat(10), fc.integer({ min: 1, max: 4 }), (entries, raisedAt, readsEvery) => {
+test('a reader that follows the end knows exactly the committed offsets, also in a log that began without the offsets log', async () => {
+  const metadata = topicsOfHistories.store.image;
+  const property = fc.property(history, fc.nat(10), fc.integer({ min: 1, max: 4 }), (entries, beginsAt, readsEvery) => {
     const leader = new Replica();
     const seen = new Map<string, unknown>();
     let position = 0;
     for (const [at, records] of entries.entries()) {
-      if (at === raisedAt) leader.apply(catchUpRecords(leader.state, raised(topicsOfHistories), () => NOW_MS));
-      leader.lead(records, at < raisedAt ? before : raised(topicsOfHistories));
-      if (at < raisedAt) expect(leader.state.offsetsLog).toBeUndefined();
-      if (at < raisedAt || at % readsEvery !== 0) continue;
+      if (at === beginsAt) leader.apply(catchUpRecords(leader.state, metadata, () => NOW_MS));
+      if (at < beginsAt) leader.apply(records);
+      else leader.lead(records, metadata);
+      if (at < beginsAt || at % readsEvery !== 0) continue;
       for (const { key, value } of leader.read(position)) value !== null && 'offset' in value ? seen.set(key, value) : seen.delete(key);
       position = leader.reader.endOffset;
       const committed = [...leader.state.groups.values()].flatMap(({ groupId, offsets }) =>
         Array.from(offsets, ([key, { offset, leaderEpoch, metadata, committedAtMs }]) => {
-          const name = `${groupId} ${before.topics.get(topicOf(key))?.name} ${numberOf(key)}`;
+          const name = `${groupId} ${topicsOfHistories.store.image.topics.get(topicOf(key))?.name} ${numberOf(key)}`;
           return [name, { offset, leaderEpoch, metadata, committedAtMs }] as const;
         }),
       );
@@ -78,7 +76,7 @@ test('a replica that gets a snapshot at any entry has the same records at the sa
     const leader = new Replica();
     const follower = new Replica();
     for (const [at, records] of entries.entries()) {
-      const entry = leader.lead(records, raised(topicsOfHistories));
+      const entry = leader.lead(records, topicsOfHistories.store.image);
       if (at === snapshotAt) follower.state = decodeGroups(encodeGroups(leader.state));
       else follower.apply(decodeRecords(groupCodec, encodeRecords(groupCodec, entry)));
       expect(follower.read()).toEqual(leader.read());
@@ -91,10 +89,10 @@ test('a replica that gets a snapshot at any entry has the same records at the sa
 test('an offset in a topic that the leader does not know yet gets its record once the leader does', () => {
   const topics = new Topics();
   const replica = new Replica();
-  const stale = raised(topics);
+  const stale = topics.store.image;
   replica.commit(topics.create(1, 1), 5, stale);
   expect([replica.read(), catchUpRecords(replica.state, stale, () => NOW_MS)]).toEqual([[], []]);
-  replica.apply(catchUpRecords(replica.state, raised(topics), () => NOW_MS));
+  replica.apply(catchUpRecords(replica.state, topics.store.image, () => NOW_MS));
   expect(replica.read()).toMatchObject([{ at: 0, key: 'g topic-1 0', value: { offset: 5 } }]);
 });
 
@@ -103,7 +101,7 @@ test('the late removal of a deleted topic does not delete the key of the topic t
   const replica = new Replica();
   const first = topics.create(1, 1);
   const second = topics.create(2, 1);
-  const metadata = raised(topics);
+  const metadata = topics.store.image;
   const alike = { ...metadata, topics: new Map([...metadata.topics].map(([topicId, topic]) => [topicId, { ...topic, name: 'orders' }])) };
   replica.commit(first, 900, alike);
   replica.commit(second, 3, alike);
@@ -116,8 +114,8 @@ test('the late removal of a deleted topic does not delete the key of the topic t
 test('tombstones are kept for a day, and then nothing remains of a group', () => {
   const topics = new Topics();
   const replica = new Replica();
-  replica.commit(topics.create(1, 1), 5, raised(topics));
-  replica.lead(deleteGroup(replica.state, 'g'), raised(topics));
+  replica.commit(topics.create(1, 1), 5, topics.store.image);
+  replica.lead(deleteGroup(replica.state, 'g'), topics.store.image);
   expect(replica.read()).toEqual([
     { at: 1, key: 'g topic-1 0', value: null },
     { at: 2, key: 'g', value: null },
@@ -133,9 +131,9 @@ test('a reader finds its place after the index has dropped thousands of replaced
   const replica = new Replica();
   const quiet = topics.create(1, 1);
   const busy = topics.create(2, 1);
-  replica.commit(quiet, 7, raised(topics));
+  replica.commit(quiet, 7, topics.store.image);
   for (let at = 1; at <= 1_100; at++) {
-    replica.commit(busy, at, raised(topics));
+    replica.commit(busy, at, topics.store.image);
     expect(replica.read(at).map((record) => record.at)).toEqual([at]);
   }
   expect(replica.read().map(({ at }) => at)).toEqual([0, 1_100]);
@@ -144,6 +142,6 @@ test('a reader finds its place after the index has dropped thousands of replaced
 test("metadata that is too long for Kafka's strings is cut between two characters", () => {
   const topics = new Topics();
   const replica = new Replica();
-  replica.commit(topics.create(1, 1), 2 ** 40, raised(topics), 'é'.repeat(20_000));
+  replica.commit(topics.create(1, 1), 2 ** 40, topics.store.image, 'é'.repeat(20_000));
   expect(replica.read()).toMatchObject([{ value: { offset: 2 ** 40, metadata: 'é'.repeat(16_383) } }]);
 });

@@ -152,11 +152,12 @@ describe('pending offsets', () => {
 });
 
 describe('last markers', () => {
-  test('expire, after which the checkpoint uses its first format again', () => {
+  test('expire, and leave nothing in the checkpoint', () => {
     const image = written([write(5, one), commit(one)]);
     expect(expireMarkers(image, MARKER_RETENTION_MS)).toEqual([]);
     const expired = apply(image, expireMarkers(image, MARKER_RETENTION_MS + 1));
-    expect([encodeGroups(image)[0], encodeGroups(expired)]).toEqual([3, encodeGroups(written([write(5)]))]);
+    expect(encodeGroups(image)).not.toEqual(encodeGroups(expired));
+    expect(encodeGroups(expired)).toEqual(encodeGroups(written([write(5)])));
   });
 
   test('are all kept until they expire, however many producers there are', () => {

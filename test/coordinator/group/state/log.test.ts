@@ -129,18 +129,6 @@ test('a snapshot contains the complete state of a group', () => {
   ]);
 });
 
-test("snapshots use the previous release's format while no member uses Kafka’s classic protocol", () => {
-  const records = everyRecord.slice(0, 8);
-  const withClassic = applyGroupRecords(noGroups, records).state;
-  const without = applyGroupRecords(
-    noGroups,
-    records.filter(({ type }) => !type.startsWith('classic')),
-  ).state;
-  const left = applyGroupRecords(withClassic, [{ type: 'memberRemoved', groupId: 'g', memberId: 'c' }]).state;
-  expect([withClassic, without, left].map((image) => encodeGroups(image)[0])).toEqual([2, 1, 1]);
-  expect(encodeGroups(left)).toEqual(encodeGroups(without));
-});
-
 test('an entry that was written and read again has the same effect', async () => {
   await fc.assert(
     fc.property(history, (entries) => {

@@ -14,7 +14,6 @@ import type {
   SyncGroupResult,
 } from '../../../../coordinator/group/classic/requests.ts';
 import type { CommitOutcome } from '../../../../coordinator/group/offsets/offsets.ts';
-import { KAFKA_CLIENTS_LEVEL, KAFKA_PARITY_LEVEL } from '../../../../metadata/feature-levels.ts';
 import { type Call, withCallTimeout } from '../../../operations/call.ts';
 import { validateAssignments, validateJoin } from './classic-input.ts';
 import { checkNamedGroup, type OffsetInput } from './group-input.ts';
@@ -47,7 +46,6 @@ export interface ClassicCommitInput extends ClassicHeartbeat {
 export class ClassicGroupOperations {
   readonly #options: GroupOperationsOptions;
   readonly #groups: GroupOperations;
-  #hasWarned = false;
 
   constructor(options: GroupOperationsOptions) {
     this.#options = options;
@@ -62,7 +60,6 @@ export class ClassicGroupOperations {
    */
   async joinGroup({ groupId, ...given }: ClassicJoinInput, call: Call): Promise<JoinGroupResult> {
     this.#admit(groupId, call);
-    this.#checkLevel();
     const { clientId, host } = call.caller;
     const join = validateJoin({ ...given, clientId, host }, this.#options.context.config.groups.classic);
     return this.#atCoordinator(groupId, (groups) => {
@@ -122,11 +119,8 @@ export class ClassicGroupOperations {
     { groupId, memberId, instanceId, generation, offsets: given, retentionMs = -1, transaction }: ClassicCommitInput,
     call: Call,
   ): Promise<readonly CommitOutcome[]> {
-    // Ignore a retention time in the commit while the cluster is below this feature level. A broker of an earlier release would drop the
-    // retention time from its state.
-    const hasOwn = retentionMs >= 0 && this.#options.context.metadata.image.featureLevel >= KAFKA_PARITY_LEVEL;
     const own = { retentionMs: Math.min(Math.max(1, retentionMs), Number.MAX_SAFE_INTEGER) };
-    const offsets = hasOwn ? Array.from(given, (offset) => ({ ...offset, ...own })) : given;
+    const offsets = retentionMs >= 0 ? Array.from(given, (offset) => ({ ...offset, ...own })) : given;
     const commit = { groupId, memberId, memberEpoch: generation, kafkaInstanceId: instanceId, offsets, transaction };
     return this.#groups.commitOffsets(commit, call).catch(rethrowForClassicClient);
   }
@@ -149,20 +143,6 @@ export class ClassicGroupOperations {
     } catch (error) {
       return rethrowForClassicClient(coordinators.redirected(groupId, error));
     }
-  }
-
-  /**
-   * Refuses members of Kafka's classic protocol until the cluster has the required feature level. Brokers of earlier releases would stop
-   * when they read the log entries that such a group writes.
-   */
-  #checkLevel(): void {
-    const { metadata, log } = this.#options.context;
-    const { featureLevel } = metadata.image;
-    if (featureLevel >= KAFKA_CLIENTS_LEVEL) return;
-    const why = `Groups of Kafka's clients need feature level ${KAFKA_CLIENTS_LEVEL}, but the cluster is at ${featureLevel}. When all brokers are upgraded, raise it with flotilla feature upgrade.`;
-    if (!this.#hasWarned) log.warn('group.classic-members-refused', { why });
-    this.#hasWarned = true;
-    throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', why);
   }
 }
 

@@ -54,8 +54,7 @@ export function positionsOf(context: BrokerContext, caller: Caller, groups: read
     for (const [key, committed] of offsets) {
       const topic = nameOf(topicOf(key));
       if (topic === undefined) continue;
-      const positions = topics.get(topic) ?? noPositions(topic, !isConsumed(topicOf(key)));
-      topics.set(topic, positions);
+      const positions = topics.getOrInsertComputed(topic, () => noPositions(topic, !isConsumed(topicOf(key))));
       const mayBeCopied = positions.partitions.length === 0 ? isMirroring(metadata.image.topics.get(topicOf(key))) : positions.copied;
       positions.copied = mayBeCopied && committed.isCopied === true;
       positions.partitions.push(numberOf(key));

@@ -128,7 +128,7 @@ export class GroupOperations {
 
   /**
    * Any broker can answer. The first call creates the offsets topic.
-   * @throws INVALID_GROUP_ID, COORDINATOR_NOT_AVAILABLE, UNSUPPORTED_VERSION.
+   * @throws INVALID_GROUP_ID, COORDINATOR_NOT_AVAILABLE.
    */
   async findCoordinator(groupId: string, { caller }: Call): Promise<FoundCoordinator> {
     this.#context.authorizer.require(caller, 'find-coordinator', groupId);

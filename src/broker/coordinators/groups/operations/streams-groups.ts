@@ -1,6 +1,6 @@
 /** The operations of streams groups (KIP-1071). Their offsets, listing and deletion are those of every group (groups.ts). */
 import { FlotillaError } from '../../../../base/errors.ts';
-import { checkStreamsLevel, type DecidedHeartbeat } from '../../../../coordinator/group/streams/coordinator.ts';
+import type { DecidedHeartbeat } from '../../../../coordinator/group/streams/coordinator.ts';
 import { findStreamsGroup, findStreamsMember, type GroupWithStreams } from '../../../../coordinator/group/streams/heartbeat.ts';
 import { assignedTasks, layoutOf } from '../../../../coordinator/group/streams/image.ts';
 import type { TopicProblem } from '../../../../coordinator/group/streams/layout.ts';
@@ -37,7 +37,7 @@ export interface StreamsHeartbeatResult {
   readonly endpoints: readonly EndpointPartitions[] | undefined;
 }
 
-/** Every method can fail with UNSUPPORTED_VERSION, and with the errors that GroupOperations names for a single group. */
+/** Every method can fail with the errors that GroupOperations names for a single group. */
 export class StreamsGroupOperations {
   readonly #options: GroupOperationsOptions;
   readonly #topics: StreamsTopics;
@@ -85,7 +85,6 @@ export class StreamsGroupOperations {
   async describe(groupId: string, call: Call): Promise<ListedGroup & { readonly group: GroupWithStreams }> {
     const { context, coordinators } = this.#options;
     context.authorizer.require(call.caller, 'describe-group', groupId);
-    checkStreamsLevel(context.metadata.image);
     checkNamedGroup(groupId);
     const described = await this.#atCoordinator(groupId, call, 'describing the tasks', () => {
       const coordinator = coordinators.of(groupId);

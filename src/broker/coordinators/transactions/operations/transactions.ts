@@ -32,7 +32,7 @@ import type { FoundCoordinator } from '../../groups/operations/groups.ts';
 import { type Coverage, coordinatingPartition } from '../../host.ts';
 import type { CoordinatorTopic } from '../../topic.ts';
 import { imageOfTopic } from '../../topic.ts';
-import { checkTransactionalId, checkTransactionsLevel, type TransactionCoordinators } from '../coordinators.ts';
+import { checkTransactionalId, type TransactionCoordinators } from '../coordinators.ts';
 import type { Orphans } from '../orphans.ts';
 
 export type { TransactionalProducer, TransactionState };
@@ -113,11 +113,9 @@ export class TransactionOperations {
     this.#context = options.context;
   }
 
-  /** Any broker can answer. The first call creates __transaction_state. @throws COORDINATOR_NOT_AVAILABLE, UNSUPPORTED_VERSION. */
+  /** Any broker can answer. The first call creates __transaction_state. @throws COORDINATOR_NOT_AVAILABLE. */
   async findCoordinator(transactionalId: string, { caller }: Call): Promise<FoundCoordinator> {
     this.#admit(caller, 'find-transaction-coordinator', transactionalId);
-    // Check the feature level first, because below it an ordinary topic may be named __transaction_state.
-    checkTransactionsLevel(this.#context.metadata.image.featureLevel);
     await this.#options.topic.ready();
     return this.#options.coordinators.found(transactionalId, caller.listener);
   }

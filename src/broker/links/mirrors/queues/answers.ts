@@ -182,18 +182,16 @@ export class QueueAnswers {
     const { position: from, leaderEpoch } = call.copies[at] as QueueCopy;
     partition.checkReader(leaderEpoch, true);
     const { groups, expired, schedules } = partition.state.queues ?? {};
-    const showsExpired = call.takesExpired;
     const hidden = [...(groups?.keys() ?? []), ...(expired?.keys() ?? [])].filter((groupId) => !showsGroup(groupId)).sort();
     const revocation = schedules === undefined ? 0 : this.#broker.metadata.image.security.lastRevocation;
     // Compute a checksum of the filters that decide which queue state the mirror may see. When it changes, the mirror is sent the whole
-    // state again. That happens, for example, when the mirror starts to accept the positions of expired groups.
-    const lacksExpired = !showsExpired && Boolean(expired?.size);
-    const viewed = [call.groupFilter, hidden, revocation, ...(lacksExpired ? ['without expired positions'] : [])];
+    // state again.
+    const viewed = [call.groupFilter, hidden, revocation];
     const checksum = crc32(encoder.encode(JSON.stringify(viewed))) >>> 0;
     // Schedules whose owner was removed from this cluster are sent with that fact. But if this partition is itself a mirror, the owners are
     // users of its own source, so removals of local users do not apply.
     const ownerOf = (owner: Owner) => (partition.isMirror && !partition.mirror?.isReversed ? portableOwner(owner) : this.#portable(owner));
-    const update = await buildQueueUpdate(partition, from, { showsGroup, ownerOf, showsExpired }, checksum);
+    const update = await buildQueueUpdate(partition, from, { showsGroup, ownerOf }, checksum);
     if (update.kind === 'none') return { ...update, kind: QueueUpdateKind.NONE };
     if (update.kind === 'changes') return { ...update, kind: QueueUpdateKind.CHANGES };
     return { ...update, kind: QueueUpdateKind.STATE, ...this.#transfers.begin(update.data, caller.principal) };

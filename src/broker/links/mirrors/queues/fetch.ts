@@ -35,7 +35,7 @@ export interface UpdateBatch {
 
 /** Fetches updates until the source has no more, the batch is full, or `isOver` returns true. @throws The errors of LinkSource. */
 export async function fetchUpdates(pull: QueuePull, mirrors: readonly LocatedMirror[], isOver: () => boolean): Promise<UpdateBatch> {
-  const { ask, groupFilter, isFinal, view } = pull;
+  const { ask, groupFilter, isFinal } = pull;
   const updates = new Map<Mirror, QueueUpdate[]>();
   let left = mirrors;
   let bytes = 0;
@@ -45,7 +45,7 @@ export async function fetchUpdates(pull: QueuePull, mirrors: readonly LocatedMir
       const position = updates.get(mirror)?.at(-1)?.position ?? mirror.partition.state.queues?.copy;
       return { topicId, partition, leaderEpoch: Math.max(0, leaderEpoch), position };
     });
-    const answers = await ask({ case: 'queueUpdates', value: { groupFilter, isFinal, copies, takesExpired: view.showsExpired } });
+    const answers = await ask({ case: 'queueUpdates', value: { groupFilter, isFinal, copies, takesExpired: true } });
     if (answers.length !== asked.length) throw sourceFailed('has left partitions out');
     const unfinished: LocatedMirror[] = [];
     for (const [at, located] of asked.entries()) {

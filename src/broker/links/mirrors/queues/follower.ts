@@ -4,7 +4,6 @@ import { abortable } from '../../../../base/abort.ts';
 import { assert } from '../../../../base/assert.ts';
 import { FlotillaError } from '../../../../base/errors.ts';
 import { type QueueUpdate, QueueUpdateKind } from '../../../../gen/flotilla/v1/link_queues_pb.ts';
-import { BALANCER_LEVEL } from '../../../../metadata/feature-levels.ts';
 import { changeCodec, type EntryChange } from '../../../../queue/changes.ts';
 import type { CopyPosition } from '../../../../queue/copy/changes.ts';
 import { splitSnapshot } from '../../../../queue/snapshot.ts';
@@ -140,8 +139,7 @@ export class QueueFollower {
       if (source === undefined) throw sourceFailed('has not answered yet');
       return (await callSource(source, broker, of, this.#stopping.signal)).queueUpdates;
     };
-    const showsExpired = this.#host.context.metadata.image.featureLevel >= BALANCER_LEVEL;
-    const view: QueueView = { showsGroup: () => true, ownerOf: (owner) => portableOwner(owner), showsExpired };
+    const view: QueueView = { showsGroup: () => true, ownerOf: (owner) => portableOwner(owner) };
     return { ask, groupFilter: linkSettingsOf(link).groupFilter, isFinal, view };
   }
 

@@ -7,7 +7,7 @@ import { changeCodec, type EntryChange } from '../../../../queue/changes.ts';
 import { PartitionQueues } from '../../../../queue/partition-queues.ts';
 import type { ScheduleSettings } from '../../../../queue/schedules/changes.ts';
 import { ScheduleTable } from '../../../../queue/schedules/table.ts';
-import { discardsSection, FAILURE_SECTIONS, joinSnapshot } from '../../../../queue/snapshot.ts';
+import { discardsSection, joinSnapshot } from '../../../../queue/snapshot.ts';
 import { decodeRecords } from '../../../../rsm/codec.ts';
 import type { Owner } from '../../../../security/owner.ts';
 
@@ -15,30 +15,25 @@ import type { Owner } from '../../../../security/owner.ts';
 export interface QueueView {
   readonly showsGroup: (groupId: string) => boolean;
   readonly ownerOf: (owner: Owner) => Owner;
-  /**
-   * Whether the state includes expired groups, the stack traces of failed jobs, and suspects (jobs that may have crashed their worker).
-   * False if the mirror's cluster is below feature level 17. Such a cluster sees an expired group as deleted.
-   */
-  readonly showsExpired: boolean;
 }
 
 export function hasQueues(queues: PartitionQueues | undefined, view: QueueView): queues is PartitionQueues {
   if (queues === undefined) return false;
   const { holds, ids, schedules, tail, groups, expired } = queues;
   if (holds.length > 0 || (ids ?? schedules ?? tail) !== undefined) return true;
-  return [...groups.keys(), ...(view.showsExpired ? expired.keys() : [])].some(view.showsGroup);
+  return [...groups.keys(), ...expired.keys()].some(view.showsGroup);
 }
 
 /** Encodes the part of a partition's queue state that the view shows. A `copyReplaced` change installs the result in a mirror. */
 export function portableState({ groups, expired, holds, ids, schedules, tail }: PartitionQueues, view: QueueView): Uint8Array {
   const shown = Object.assign(new PartitionQueues(), { holds, ids, tail });
   for (const [groupId, state] of groups) if (view.showsGroup(groupId)) shown.groups.set(groupId, state);
-  for (const [groupId, position] of view.showsExpired ? expired : []) if (view.showsGroup(groupId)) shown.expired.set(groupId, position);
+  for (const [groupId, position] of expired) if (view.showsGroup(groupId)) shown.expired.set(groupId, position);
   if (schedules !== undefined) {
     const all = Array.from(schedules.byName, ([name, each]) => [name, { ...each, settings: withOwner(each.settings, view) }] as const);
     shown.schedules = Object.assign(new ScheduleTable(), schedules, { byName: new Map(all) });
   }
-  return joinSnapshot(new Uint8Array(), shown, [discardsSection, ...(view.showsExpired ? [] : FAILURE_SECTIONS)]);
+  return joinSnapshot(new Uint8Array(), shown, [discardsSection]);
 }
 
 /**
@@ -67,12 +62,6 @@ function portableChange(change: EntryChange, view: QueueView): readonly EntryCha
     case 'copyPart':
     case 'fenced':
       return [];
-    case 'expired':
-      if (!view.showsGroup(change.groupId)) return [];
-      return [view.showsExpired ? change : { type: 'removed', groupId: change.groupId }];
-    case 'traced':
-    case 'suspected':
-      return view.showsExpired && view.showsGroup(change.groupId) ? [change] : [];
     // A mirror's cluster may be below the feature level that notes discards.
     case 'discardNoted':
       return view.showsGroup(change.groupId) ? [{ ...change, type: 'discarded' }] : [];

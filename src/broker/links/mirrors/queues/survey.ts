@@ -50,7 +50,7 @@ export async function surveyQueues({ source, groupFilter, environment, signal }:
   for (const { topicId, partitions } of topics) {
     const counts = { locks: 0, idleMs: Number.POSITIVE_INFINITY, schedules: 0 };
     found.set(topicId, { groupIds: new Set(), missing: new Set(partitions.keys()), hasHiddenGroups: false, ...counts });
-    for (const { leader } of partitions) if (leader >= 0) byLeader.set(leader, (byLeader.get(leader) ?? new Set<string>()).add(topicId));
+    for (const { leader } of partitions) if (leader >= 0) byLeader.getOrInsertComputed(leader, () => new Set<string>()).add(topicId);
   }
   const answers = await Promise.allSettled(
     Array.from(byLeader, ([leader, ids]) =>

@@ -5,7 +5,6 @@ import { FlotillaError } from '../../../../base/errors.ts';
 import type { TopicId } from '../../../../base/ids.ts';
 import { pause } from '../../../../base/pause.ts';
 import type { LinkFinding } from '../../../../contracts/links.ts';
-import { BALANCER_LEVEL } from '../../../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../../metadata/image.ts';
 import type { TopicCut } from '../../../../metadata/link-cuts.ts';
 import { isMirroring, type LinkImage } from '../../../../metadata/links.ts';
@@ -79,9 +78,9 @@ export class CutKeeper implements LinkSync {
   }
 
   async run(round: SyncRound): Promise<readonly LinkFinding[]> {
-    const { environment, metadata } = this.#context.broker;
+    const { environment } = this.#context.broker;
     this.#isSourceFlotilla = round.metadata.isFlotilla;
-    if (metadata.image.featureLevel < BALANCER_LEVEL || !(await this.#needsCuts(round))) return [];
+    if (!(await this.#needsCuts(round))) return [];
     this.#stalledSinceMs ??= environment.monotonicMs();
     const failure = await this.#take(round);
     await this.recordNewest(round.signal);

@@ -2,7 +2,6 @@
 import { FlotillaError } from '../../../../base/errors.ts';
 import type { LinkFinding } from '../../../../contracts/links.ts';
 import { APPLICATION_PREFIX, applicationIn, CATALOG_TOPIC, SQL_PREFIX } from '../../../../contracts/sql-state.ts';
-import { BALANCER_LEVEL } from '../../../../metadata/feature-levels.ts';
 import { isMirroring } from '../../../../metadata/links.ts';
 import { imageOfTopic } from '../../../coordinators/topic.ts';
 import type { Call } from '../../../operations/call.ts';
@@ -21,7 +20,7 @@ export function offerQueries({ metadata: { image }, authorizer }: BrokerContext,
     topics.every((name) => authorizer.allows(caller, 'fetch', name) && authorizer.allows(caller, 'describe-topic-configs', name)) &&
     [...groups].every((groupId) => authorizer.allows(caller, 'fetch-offsets', groupId));
   const mayKnow = authorizer.allows(caller, 'describe-acls') || authorizer.allows(caller, 'describe-topic', CATALOG_TOPIC);
-  return { hasCatalog: mayKnow && image.topicIds.has(CATALOG_TOPIC), isAllowed, isUpgraded: image.featureLevel >= BALANCER_LEVEL };
+  return { hasCatalog: mayKnow && image.topicIds.has(CATALOG_TOPIC), isAllowed, isUpgraded: true };
 }
 
 /** Whether the link should create a mirror of the source's catalog now. It does not fail if the source does not answer. */
@@ -44,8 +43,8 @@ export async function findObstacles(round: SyncRound): Promise<LinkFinding[]> {
   const offer = answer?.queries;
   if (!(offer?.hasCatalog ?? metadata.topics.has(CATALOG_TOPIC))) return [];
   const grant = `At the source, give the link's user read and describe-configs on topic:${SQL_PREFIX}*, and describe on group:${SQL_PREFIX}*.`;
-  const upgrade = 'The source does not offer them. If it runs an older release, finish its upgrade.';
-  const why = localObstacle(round) ?? (offer?.isUpgraded ? (offer.isAllowed ? undefined : grant) : upgrade);
+  const refusal = offer === undefined ? 'The source does not offer them.' : grant;
+  const why = localObstacle(round) ?? (offer?.isAllowed ? undefined : refusal);
   const instead = 'A query that is created here again starts without its state, and may repeat results that its sink already has.';
   return why === undefined
     ? []
@@ -60,7 +59,6 @@ function localObstacle({ context, settings }: SyncRound): string | undefined {
   if (!settings.copiesGroups) return 'They need consumer.offset.sync.enable=true.';
   if (!settings.topics(CATALOG_TOPIC) || !settings.topics(APPLICATION_PREFIX))
     return `To copy them, let auto.create.mirror.topics.filters include ${SQL_PREFIX}*.`;
-  if (image.featureLevel < BALANCER_LEVEL) return "Finish this cluster's upgrade first.";
   const own = imageOfTopic(image, CATALOG_TOPIC);
   if (own === undefined) return undefined;
   if (isMirroring(own)) return `The link ${own.mirror.link} copies those of its source, and a cluster has only one catalog.`;

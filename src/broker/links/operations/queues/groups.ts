@@ -32,8 +32,7 @@ export async function followGroups(
 ): Promise<LinkFinding[]> {
   const { context, link, purpose, only } = round;
   const topicsByGroup = new Map<string, string[]>();
-  for (const { name, groupIds } of topics)
-    for (const groupId of groupIds) topicsByGroup.set(groupId, [...(topicsByGroup.get(groupId) ?? []), name]);
+  for (const { name, groupIds } of topics) for (const groupId of groupIds) topicsByGroup.getOrInsert(groupId, []).push(name);
   // Include the groups that only have settings so far, because a group may be configured before its first worker starts.
   const configured = only === undefined && settings !== undefined ? [...settings.groups.keys(), ...settings.hidden] : [];
   const groupIds = [...new Set([...topicsByGroup.keys(), ...configured])];

@@ -9,7 +9,6 @@ import type { GroupCoordinators } from '../../../coordinators/groups/coordinator
 import { imageOfTopic } from '../../../coordinators/topic.ts';
 import type { LocalOffset, LocalOffsetsRequest } from '../../verify/protocol.ts';
 import type { SyncRound } from '../sync.ts';
-import { earlierReleaseText } from './records.ts';
 
 const CALL_MS = 5_000;
 /** The attempts at one coordinator, which together outlast an election. */
@@ -30,7 +29,7 @@ export async function listLocalOffsets(coordinators: GroupCoordinators, request:
   });
 }
 
-/** Runs on the controller, and asks every coordinator. @throws UNSUPPORTED_VERSION, and the last error of a coordinator that fails. */
+/** Runs on the controller, and asks every coordinator. @throws The last error of a coordinator that fails. */
 export async function fetchLocalOffsets(round: SyncRound, topicIds: string[]): Promise<LocalOffset[]> {
   const partitions = imageOfTopic(round.context.broker.metadata.image, OFFSETS_TOPIC)?.partitions ?? [];
   const answers = await Promise.all(partitions.map(({ partition }) => askCoordinator(round, { partition, topicIds })));
@@ -48,7 +47,6 @@ async function askCoordinator({ context, signal }: SyncRound, request: LocalOffs
       );
     } catch (error) {
       if (!(error instanceof FlotillaError) || signal.aborted) throw error;
-      if (error.code === 'UNSUPPORTED_VERSION' && leader !== undefined) throw new FlotillaError(error.code, earlierReleaseText(leader));
       if (tries === TRIES || !error.retriable) throw error;
       await pause(environment, RETRY_MS, signal);
     }

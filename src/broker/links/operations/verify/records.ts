@@ -3,7 +3,7 @@ import { FlotillaError } from '../../../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../../../base/ids.ts';
 import { pause } from '../../../../base/pause.ts';
 import { withTimeout } from '../../../../base/timeout.ts';
-import { asUnchecked, type CompareRequest, type PartitionProgress, withFailure } from '../../verify/protocol.ts';
+import { type CompareRequest, type PartitionProgress, withFailure } from '../../verify/protocol.ts';
 import type { LinkContext, MirrorTopicImage } from '../context.ts';
 import { fetchSourceEnds } from '../source-ends.ts';
 import type { SyncRound } from '../sync.ts';
@@ -81,13 +81,8 @@ async function askLeader(context: LinkContext, leader: BrokerId | undefined, req
     );
   } catch (error) {
     if (parent.aborted || !(error instanceof FlotillaError)) throw error;
-    if (error.code === 'UNSUPPORTED_VERSION') return partitions.map((each) => asUnchecked(each, earlierReleaseText(leader)));
     return partitions.map((each) => withFailure(each, error.message));
   }
-}
-
-export function earlierReleaseText(broker: BrokerId): string {
-  return `Broker ${broker} runs an earlier release, which cannot verify a link. Finish the upgrade.`;
 }
 
 function giveUpIfStuck(before: PartitionProgress, after: PartitionProgress): PartitionProgress {

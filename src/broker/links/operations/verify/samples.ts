@@ -34,7 +34,7 @@ function isFollowing(partition: MirrorPartition): boolean {
 
 /**
  * Compares samples of each mirror's records with the source's. A difference is a finding of the severity `error`. Partitions that could
- * not be compared in time, or whose leader runs an earlier release, get a warning.
+ * not be compared in time get a warning.
  * @throws LINK_SOURCE_FAILED, ABORTED.
  */
 async function verifySamples(round: SyncRound, mirrors: readonly MirrorTopicImage[]): Promise<LinkFinding[]> {

@@ -11,7 +11,6 @@ import type { OffsetsTopic } from '../../../coordinators/groups/offsets-topic.ts
 import { type Call, withCallTimeout } from '../../../operations/call.ts';
 import type { BrokerContext } from '../../../operations/context.ts';
 import type { Partition } from '../../../partition/partition.ts';
-import { checkJobsLevel } from '../../operations/level.ts';
 import { readTiming } from '../calendar.ts';
 import { type Edit, editSchedule } from '../edits.ts';
 import type { ScheduleHost } from '../host.ts';
@@ -179,7 +178,6 @@ export class ScheduleOperations {
    */
   #atHome<T>(topic: string, call: Call, work: (home: Partition, signal: AbortSignal) => Promise<T>): Promise<T> {
     const { partitions, environment } = this.#broker;
-    checkJobsLevel(this.#broker, 'Schedules');
     const home = partitions.find(partitions.topicIdOf(topic), 0);
     return withCallTimeout(this.#broker, call, `a call about the schedules of ${topic}`, async ({ signal, timeoutMs }) => {
       home.checkReader(0, true);

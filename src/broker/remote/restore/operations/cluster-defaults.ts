@@ -3,7 +3,6 @@
 import { concurrently } from '../../../../base/concurrently.ts';
 import type { BrokerId } from '../../../../base/ids.ts';
 import { applyRecords } from '../../../../metadata/apply.ts';
-import { BALANCER_LEVEL } from '../../../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../../../metadata/image.ts';
 import type { MetadataRecord } from '../../../../metadata/records.ts';
 import type { BrokerConfig } from '../../../config/config.ts';
@@ -22,11 +21,10 @@ const ANSWER_MS = 2_000;
 
 /**
  * Resolves with the defaults that the running brokers would have with the dynamic settings in `image`, which need not be committed yet.
- * Below feature level 17 a broker may not know the request, so the controller's file stands in for all.
  * @throws A retriable error if a broker does not answer.
  */
 export async function fetchClusterDefaults(context: RestoreContext, image: MetadataImage, limits: CallLimits): Promise<ClusterDefaults> {
-  const { featureLevel, brokerConfigs } = image;
+  const { brokerConfigs } = image;
   const { file } = context.operations.dynamic;
   const requestFor = (brokerId: BrokerId) => ({
     clusterSettings: Object.fromEntries(brokerConfigs.get(undefined) ?? []),
@@ -39,11 +37,11 @@ export async function fetchClusterDefaults(context: RestoreContext, image: Metad
     CONCURRENT_CALLS,
     async ({ brokerId }) => {
       const request = requestFor(brokerId);
-      if (brokerId === file.nodeId || featureLevel < BALANCER_LEVEL) brokers.push(computeDefaults(file, request));
+      if (brokerId === file.nodeId) brokers.push(computeDefaults(file, request));
       else brokers.push(await context.defaultsAt(brokerId, request, { ...limits, timeoutMs: Math.min(limits.timeoutMs, ANSWER_MS) }));
     },
   );
-  return { featureLevel, brokers, down: registered.filter(({ fenced }) => fenced).map(({ brokerId }) => brokerId) };
+  return { brokers, down: registered.filter(({ fenced }) => fenced).map(({ brokerId }) => brokerId) };
 }
 
 /** Returns the defaults that a broker with the configuration `file` would have with the request's dynamic settings. */

@@ -8,7 +8,6 @@ import { FlotillaError } from '../../../../base/errors.ts';
 import type { RestoreReport } from '../../../../contracts/restore.ts';
 import type { QuorumController } from '../../../../controller/controller.ts';
 import type { LimitsOf } from '../../../../controller/topics.ts';
-import { BALANCER_LEVEL } from '../../../../metadata/feature-levels.ts';
 import type { MetadataImage, TopicImage } from '../../../../metadata/image.ts';
 import type { MetadataRecord } from '../../../../metadata/records.ts';
 import { type BackupName, type ClusterRestore, COPY_RESTORED } from '../../../../metadata/restores.ts';
@@ -65,7 +64,7 @@ export async function restoreCluster(
   if (!request.validateOnly && !before.restore?.isCopied) {
     await controller.commit((image, atMs) => beginRecords(image, before, stored, { ...name, atMs }), signal);
     const topics = new Map(Array.from(stored.topics, ([topicId, topic]) => [topicId, withAddedSettings(topic, defaults)]));
-    const records = [...settings.records, ...defaults.records, ...copySettingRecords(before, request)];
+    const records = [...settings.records, ...defaults.records, copySettingRecord(request)];
     await copyMetadata(controller, { ...stored, topics }, records, signal);
     log.info('cluster.restored', { from: name.clusterId, backup: name.backupId, topics: stored.topics.size, notes: settings.notes });
   }
@@ -81,9 +80,9 @@ export async function restoreCluster(
   return { ...buildRestoreReport(source.backup, metadata.image, topics), connectors, notes, lost, isRepeat };
 }
 
-/** Returns the record that tells the brokers whether to copy the old cluster's objects. Below level 17, a broker may not know the key. */
-function copySettingRecords({ featureLevel }: MetadataImage, { inPlace }: RestoreClusterRequest): MetadataRecord[] {
-  return featureLevel < BALANCER_LEVEL ? [] : [{ type: 'brokerConfig', brokerId: undefined, key: COPY_RESTORED, value: String(!inPlace) }];
+/** Returns the record that tells the brokers whether to copy the old cluster's objects. */
+function copySettingRecord({ inPlace }: RestoreClusterRequest): MetadataRecord {
+  return { type: 'brokerConfig', brokerId: undefined, key: COPY_RESTORED, value: String(!inPlace) };
 }
 
 /** Checks that a request names the backup whose restore has begun. A second backup would use the same topic ids for other logs. */

@@ -2,8 +2,6 @@
 import { FlotillaError } from '../../../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../../../base/ids.ts';
 import type { QuorumController } from '../../../../controller/controller.ts';
-import { checkLevel } from '../../../../controller/operations.ts';
-import { TIERS_LEVEL } from '../../../../metadata/feature-levels.ts';
 import type { BackupName } from '../../../../metadata/restores.ts';
 import type { SchemaRegistry } from '../../../../registry/types.ts';
 import type { GroupCoordinators } from '../../../coordinators/groups/coordinators.ts';
@@ -38,11 +36,10 @@ export interface RestoreContext {
   readonly defaultsAt: (broker: BrokerId, request: DefaultsRequest, limits: CallLimits) => Promise<BrokerDefaults>;
 }
 
-/** Resolves with the controller, once this broker's metadata has all earlier decisions. @throws NOT_CONTROLLER, UNSUPPORTED_VERSION. */
+/** Resolves with the controller, once this broker's metadata has all earlier decisions. @throws NOT_CONTROLLER. */
 export async function currentController(context: RestoreContext, signal: AbortSignal): Promise<Pick<QuorumController, 'commit'>> {
   const controller = context.controller();
   if (controller === undefined) throw new FlotillaError('NOT_CONTROLLER', 'This broker does not lead the metadata quorum. Try again.');
   await controller.commit(() => [], signal);
-  checkLevel(context.operations.broker.metadata.image, TIERS_LEVEL);
   return controller;
 }

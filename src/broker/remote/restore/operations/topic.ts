@@ -7,10 +7,9 @@ import { isInternal, isWorkersOwn } from '../../../../base/internal-topics.ts';
 import { isObjectUnreadable } from '../../../../base/object-store.ts';
 import { BACKUP_ENABLE, type RestoreReport } from '../../../../contracts/restore.ts';
 import type { QuorumController } from '../../../../controller/controller.ts';
-import { checkLevel } from '../../../../controller/operations.ts';
 import { checkTopicName } from '../../../../controller/policy.ts';
 import { refuseExisting } from '../../../../controller/topics.ts';
-import { BALANCER_LEVEL, SAFE_DEFAULTS_LEVEL } from '../../../../metadata/feature-levels.ts';
+import { SAFE_DEFAULTS_LEVEL } from '../../../../metadata/feature-levels.ts';
 import type { MetadataImage, TopicImage } from '../../../../metadata/image.ts';
 import type { BackupName, Tombstone, TopicSource } from '../../../../metadata/restores.ts';
 import { isExcludedFromBackups, keepsInBackups } from '../../../config/backup-rules.ts';
@@ -55,9 +54,7 @@ interface TopicRestorePlan {
   readonly tombstone: Tombstone | undefined;
 }
 
-/**
- * @throws RESOURCE_NOT_FOUND, TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, UNSUPPORTED_VERSION, NOT_CONTROLLER, and the errors of Bucket.
- */
+/** @throws RESOURCE_NOT_FOUND, TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION, NOT_CONTROLLER, and the errors of Bucket. */
 export async function restoreTopic(context: RestoreContext, request: RestoreTopicRequest, limits: CallLimits): Promise<RestoreReport> {
   const { sources } = context;
   const { metadata, config, environment } = context.operations.broker;
@@ -160,7 +157,6 @@ async function planCopy(
   signal: AbortSignal,
 ): Promise<TopicRestorePlan> {
   const { metadata, environment } = operations.broker;
-  checkLevel(metadata.image, BALANCER_LEVEL);
   if (metadata.image.topicIds.has(name)) throw topicExistsError(name, 'A restore never overwrites a topic.');
   const { backup } = await openChosenBackup(sources, chosen, signal);
   const stored = imageOfTopic(backup.image, request.name);
@@ -179,12 +175,12 @@ async function planCopy(
 /** Names the exclusion if the request can only mean a live topic that stays out of backups, for which the usual advice would not work. */
 function refuseExcludedLiveTopic({ operations }: RestoreContext, request: WantedTopic): void {
   const { metadata, config } = operations.broker;
-  const { tombstones, featureLevel } = metadata.image;
+  const { tombstones } = metadata.image;
   const topic = imageOfTopic(metadata.image, request.name);
   if (topic === undefined || [...(tombstones?.values() ?? [])].some((tombstone) => matchesRequest(tombstone, request))) return;
   const setting = topic.configs.get(BACKUP_ENABLE);
   const isBackedUp = setting === undefined ? config.topicDefaults.isBackedUp : keepsInBackups(setting);
-  if (!isExcludedFromBackups(topic.name, isBackedUp, featureLevel)) return;
+  if (!isExcludedFromBackups(topic.name, isBackedUp)) return;
   const advice = 'If it was backed up at an earlier time, choose that time, and another name.';
   throw new FlotillaError(
     'RESOURCE_NOT_FOUND',
