@@ -351,14 +351,15 @@ export class Membership {
     this.#heartbeat?.cancel();
     if (this.#closing.signal.aborted) return;
     this.#heartbeatDueMs = this.#nextHeartbeatMs();
-    this.#heartbeat = environment.after(Math.max(1, Math.ceil(this.#heartbeatDueMs - environment.monotonicMs())), () => {
-      const nowMs = environment.monotonicMs();
+    const scheduledMs = environment.monotonicMs();
+    this.#heartbeat = environment.after(Math.max(1, Math.ceil(this.#heartbeatDueMs - scheduledMs)), () => {
       const hasExpired = this.#epoch > 0 && !this.isLive;
       if (hasExpired) this.#removed();
-      const silentMs = nowMs - (this.#unanswered[0]?.sentMs ?? nowMs);
+      // Do not compare the wait with the interval. A timer may fire a little early, and the member would then wait for a second one.
+      const isSilent = this.#unanswered.some(({ sentMs }) => sentMs <= scheduledMs);
       // Reconnect if the coordinator is silent, because another broker may have taken over. Also reconnect if the session has expired: the
       // coordinator may still count this member as the owner, and would never repeat its assignment.
-      if (hasExpired || silentMs >= this.#heartbeatMs) {
+      if (hasExpired || isSilent) {
         this.#stream?.cancel();
         // Reconnect even if the transport never reports the close.
         if (this.#stream !== undefined) this.#broke();
