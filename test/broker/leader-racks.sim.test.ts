@@ -153,7 +153,8 @@ describe('a topic with leader racks', () => {
     // Neither election waits for the first rack while a later one is better than the leader's.
     await world.settle(scene.prefer('east,west'));
     expect(await elect()).toEqual([0]);
-    expect(await scene.racks()).toEqual(['west']);
+    // The broker that answered knows the new leaders, but the admin client asks another one.
+    await scene.untilLedIn('west', 1);
     await world.settle(scene.prefer('east,south'));
     await electByCommand();
     await scene.untilLedIn('south', 2);
@@ -163,6 +164,7 @@ describe('a topic with leader racks', () => {
     await scene.time.run(30_000);
     expect(await scene.findings()).toEqual({ 'leaders-outside-racks': ['orders (prefers east, south)'] });
     expect(await elect()).toEqual([0]);
+    await scene.untilLedIn('east', 1);
     expect(await scene.led(EAST)).toEqual([4, 4]);
     world.assertAllUp();
   });

@@ -209,12 +209,12 @@ test("a group that reads a mirror here is told when the source's deletion overta
   expect(found).toMatchObject([{ kind: 'group-overtaken', component: { name: 'here' } }]);
 });
 
-test("adds up the leaders' reports, counts a link once, and ignores older and newer brokers", () => {
+test("adds up the leaders' reports, counts a link once, and ignores a newer broker's kinds", () => {
   const problem = (kind: string, name: string) => ({ kind, count: 1, named: [name], links: ['move'], lagRecords: 5, lagMs: 70_000 });
   const reports = [
     { linkProblems: [problem('mirror-behind', 'a/0'), problem('link-paused', 'move'), problem('mirror-in-doubt', 'b/0: \x1b[2J')] },
     { linkProblems: [problem('mirror-behind', 'a/1'), problem('link-paused', 'move'), problem('mirror-new', 'a/1')] },
-    {},
+    { linkProblems: [] },
   ];
   expect(linkFindings({ reports: new Map(reports.entries()) as never })).toMatchObject([
     { kind: 'mirror-in-doubt', named: ['b/0: \\u{1b}[2J'] },

@@ -82,7 +82,7 @@ it('a secured broker refuses Raft and controller calls on an open client listene
 it('once an open cluster has an ACL, a client listener refuses to stream metadata, even on a stream that is already open', async () => {
   await using world = await new ClosedCluster(1, () => ({}), true).start();
   const { followMetadata } = Controller.method;
-  const request = create(followMetadata.input);
+  const request = create(followMetadata.input, { clusterId: world.cluster.machine(1).broker!.metadata!.clusterId });
   const channel = world.channel(1, 9001);
   expect(await world.ask(channel, followMetadata, request)).toBe('answered');
   const heard: unknown[] = [];

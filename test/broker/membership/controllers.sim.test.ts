@@ -130,7 +130,7 @@ describe('controllers', () => {
     await world.controllersAre(1, 2, 3);
     for (const id of [1, 2, 3]) world.cluster.kill(id);
     for (const id of [1, 2]) world.cluster.wipe(id);
-    expect(await world.recover(3)).toMatchObject({ brokerId: 3, whole: true, controllers: [1, 2, 3] });
+    expect(await world.recover(3)).toMatchObject({ brokerId: 3, intact: true, controllers: [1, 2, 3] });
     for (const id of [3, 1, 2]) await world.restart(id);
     await world.controllersAre(3);
     expect(await world.settle(world.client.admin.describeCluster())).toMatchObject({ quorumRecovery: { brokerId: 3 } });

@@ -193,7 +193,7 @@ describe('an unreachable advertised address', () => {
 });
 
 describe('an offline broker', () => {
-  const STALLED = expect.stringMatching(/^operation\.stalled: Still retrying after 5 s: writing to spread-2\./) as string;
+  const stalled = () => expect.stringContaining(`operation.stalled: Still retrying after 5 s: writing to spread-${ledBy.get(2)}.`);
 
   beforeEach(() => {
     for (const broker of BROKERS) doors.set(addressOf(broker), addressOf(broker));
@@ -212,7 +212,7 @@ describe('an offline broker', () => {
     await wait(producer.send('spread', record));
     cluster.kill(2);
     expect(await away(2, producer.send('spread', record))).toMatchObject({ offset: 1 });
-    expect(warnings).toEqual([STALLED]);
+    expect(warnings).toEqual([stalled()]);
     await wait(client.close());
   });
 
@@ -220,7 +220,7 @@ describe('an offline broker', () => {
     cluster.kill(2);
     const client = await outside();
     expect(await away(2, client.producer().send('spread', { value: 'x', partition: ledBy.get(2) }))).toMatchObject({ offset: 0 });
-    expect(warnings).toEqual([STALLED]);
+    expect(warnings).toEqual([stalled()]);
     await wait(client.close());
   });
 
@@ -273,7 +273,7 @@ describe('an offline broker', () => {
     await cluster.clock.advance(LONG_MS);
     heal();
     expect(await wait(sent)).toMatchObject({ offset: 0 });
-    expect(warnings).toEqual([STALLED]);
+    expect(warnings).toEqual([stalled()]);
     await wait(client.close());
   });
 });
