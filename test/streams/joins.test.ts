@@ -128,6 +128,37 @@ describe('a lookup', () => {
     expect(() => defineStreams('app', build).test().send(orders, at(0))).toThrow(/without a key/);
   });
 
+  test.for<[string, (from: Sources) => unknown]>([
+    [
+      'a stream',
+      (from) =>
+        from
+          .stream(orders)
+          .groupBy(() => null)
+          .count('n'),
+    ],
+    [
+      'windows',
+      (from) =>
+        from
+          .stream(orders)
+          .groupBy(() => undefined)
+          .window(tumbling('1m', { grace: 0 }))
+          .count('n'),
+    ],
+    [
+      'a table',
+      (from) =>
+        from
+          .table(orders)
+          .groupBy(() => null)
+          .count('n'),
+    ],
+  ])('an aggregate of %s fails a record whose group is null', ([, build]) => {
+    const application = defineStreams('app', (from) => void build(from));
+    expect(() => application.test().send(orders, at(0))).toThrow(/The key to group by is null/);
+  });
+
   test("finds the newest row with a history of 'none', and in a table of its own topic", () => {
     const newest = pricing({ history: 'none' });
     newest.driver.send(prices, at(10, 10), at(20, 20));

@@ -46,7 +46,7 @@ export function buildAggregate(building: BuildContext, step: AggregateStep, inpu
     const options = window ? { emit: window.isFinal ? 'final' : 'updates', retention: window.keepMs } : { ttl: building.plan.ttlMs };
     const flow = moves ? { ...grouped, keys: undefined } : grouped;
     table = aggregate(
-      [{ flow, values }],
+      [{ flow, values, dropsKeyless: true }],
       name,
       window && windowsOf(window),
       createFolding(ofTask, options, (args) => args),

@@ -1,4 +1,5 @@
 /** The steps that group and aggregate. */
+import { FlotillaError } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
 import { periodText } from '../../base/period.ts';
 import { type Aggregator, type Fold, type GroupChange, StreamAggregate, TableAggregate } from '../operators/aggregate.ts';
@@ -24,7 +25,15 @@ import type { Windows } from './windows.ts';
 export interface GroupedFlow {
   readonly flow: Flow;
   readonly values: Codec;
+  /** True if a record without a key is dropped, as in ksqlDB. Otherwise it is a bad record. */
+  readonly dropsKeyless?: boolean;
 }
+
+/** The error for a record or a row whose group is null. One instance serves them all, because there may be millions. */
+export const NO_GROUP = new FlotillaError(
+  'INVALID_RECORD',
+  "The key to group by is null. Filter such records out first, or give them a group, as in `order.shop ?? 'unknown'`.",
+);
 
 /** Describes one of the methods `count`, `reduce` and `aggregate`: its name, its options and how it builds its aggregator. */
 export interface AggregateMethod {
@@ -77,8 +86,11 @@ export function aggregate(
   const { kind } = folding;
   const name = graph.claim(given, kind);
   const options = checkOptions(folding.options, [...folding.known, ...(windows === undefined ? ['ttl'] : ['emit', 'retention'])], kind);
-  const sides = groups.map((group, at) => ({ ...group, name: at === 0 ? name : `${name}-${at + 1}`, needsKey: true }));
-  const { keys, parents, checked } = copartition(sides);
+  const { dropsKeyless = false } = groups[0];
+  const sides = groups.map((group, at) => ({ ...group, name: at === 0 ? name : `${name}-${at + 1}`, needsKey: dropsKeyless }));
+  const inputs = copartition(sides);
+  const { keys, parents } = inputs;
+  const checked = (create: (step: Step) => Operator) => inputs.checked(dropsKeyless ? create : (step) => failingKeyless(create(step)));
   const values = codecOf(options['value']);
   if (windows === undefined) {
     const { ttlMs, layout, time } = parseTtl(options['ttl'], kind);
@@ -99,6 +111,16 @@ export function aggregate(
     create,
   });
   return { graph, node, keys: windowedKeys(keys), stored: { values, windowKeys: keys } };
+}
+
+/** Makes an aggregate fail each record without a key, because its totals would silently lack them. */
+function failingKeyless(operator: Operator): Operator {
+  const process = operator.process.bind(operator);
+  operator.process = (item, input) => {
+    if (item.id === undefined && item.value !== null) throw NO_GROUP;
+    process(item, input);
+  };
+  return operator;
 }
 
 function windowOperator(step: Step, shape: WindowShape, windows: Windows): Operator {

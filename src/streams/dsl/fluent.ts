@@ -9,7 +9,16 @@ import type { ProcessorSetup } from '../operators/processor.ts';
 import type { Joiner, JoinType } from '../operators/stream-join.ts';
 import { computedKeys } from '../state/keys.ts';
 import { countOf, invalid } from '../topology/quantities.ts';
-import { aggregate, aggregateMethod, aggregateTable, checkWindows, countMethod, type GroupedFlow, reduceMethod } from './aggregates.ts';
+import {
+  aggregate,
+  aggregateMethod,
+  aggregateTable,
+  checkWindows,
+  countMethod,
+  type GroupedFlow,
+  NO_GROUP,
+  reduceMethod,
+} from './aggregates.ts';
 import { checkOptions, type Flow, type GlobalFlow, type Graph, type TableFlow } from './graph.ts';
 import { type Join, joinGlobal, joinStreams, joinTable, joinTables } from './joins.ts';
 import { returningAggregate, synchronous } from './results.ts';
@@ -138,7 +147,12 @@ function tableOf(flow: TableFlow): object {
     to: (topic: unknown) => writeTopic(flow, checkTopic(topic, 'to')),
     suppress: (name: unknown, options: Options) => tableOf(suppress(flow, name, options)),
     groupBy(selector: UserFunction, options: Options) {
-      const select = synchronous(selector, 'groupBy');
+      const groupOfRow = synchronous(selector, 'groupBy');
+      const select = (value: unknown, key: unknown) => {
+        const group = groupOfRow(value, key);
+        if (group === null || group === undefined) throw NO_GROUP;
+        return group;
+      };
       const rows = codecOf(checkOptions(options, ['value'], 'groupBy')['value']);
       return {
         count: (name: unknown) => tableOf(aggregateTable(flow, select, rows, name, countMethod(undefined))),

@@ -149,8 +149,9 @@ export interface Stream<Key, Value> {
     setUp: (context: ProcessorContext<NewKey, Result>) => Processor<Key, Value>,
     options?: StoreOptions<Value>,
   ): Stream<NewKey, Result>;
-  /** Groups the records by their keys. Records without a key are dropped. */
+  /** Groups the records by their keys. A record without a key is a bad record. */
   groupByKey(options?: StoreOptions<Value>): GroupedStream<Present<Key>, Value>;
+  /** Groups the records by the result of `select`. A record for which it returns null is a bad record. */
   groupBy<NewKey>(select: (value: Value, key: Key) => NewKey, options?: StoreOptions<Value>): GroupedStream<Present<NewKey>, Value>;
   /** Keeps the last value of each key. A null value deletes the row, and a record without a key is a bad record. */
   toTable(name: string, options?: TableOptions & StoreOptions<Present<Value>>): StoredTable<Present<Key>, Present<Value>>;
@@ -283,7 +284,7 @@ export interface Table<Key, Value> {
   toStream(): Stream<Key, Value | null>;
   /** Writes the changes to a topic that exists. A delete is a tombstone. */
   readonly to: (topic: SendableTopic<Key, Value>) => void;
-  /** Groups the rows by the result of `select`. Rows for which it returns null belong to no group. */
+  /** Groups the rows by the result of `select`. A row for which it returns null is a bad record. */
   groupBy<Group>(select: (value: Value, key: Key) => Group, options?: StoreOptions<Value>): GroupedTable<Present<Group>, Value>;
   /**
    * Limits how often a key's changes are passed on: at most one, the newest, in each period `for` of stream time. With more than `maxKeys`

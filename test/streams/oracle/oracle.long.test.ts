@@ -87,7 +87,7 @@ beforeAll(async () => {
 
 /** The driver restarts now and then, so all that a step knows must be in its store. */
 function ours({ build }: Pick<Case, 'build'>, inputs: readonly Input[]): string[][] {
-  // Kafka skips a table's records without a key.
+  // Kafka skips a table's records without a key, and records whose group is null.
   const options = { onError: 'skip' } as const;
   const driver = defineStreams('oracle', (from) => (build(from) as Stream<string | null, string | null>).to(topics.out), options).test();
   return inputs.map(({ topic, ...record }, at) => {
