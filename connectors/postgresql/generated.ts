@@ -113,13 +113,19 @@ export class GeneratedColumns {
     // OFFSET 0 keeps the inputs from being inlined, where their collations would count as explicit ones, and could conflict.
     const value = `SELECT (${expression})::${cast} FROM (SELECT ${inputs} OFFSET 0) inputs`;
     const values: Tuple[number][] = [];
-    try {
-      const query = `SELECT column1, (${value}) FROM (VALUES ${given}) given`;
-      for (const [number, text] of await sql.allRows(`compute a column of ${dotted(this.relation)}`, query)) values[Number(number)] = text;
-    } catch (error) {
-      // Leave the values unknown, so that they are read from the table. The server has never evaluated this expression for a change from
-      // before the column was added, nor for any write to a virtual column, so it may fail here.
-      if (!(error instanceof ConnectorError)) throw error;
+    const groups = [given];
+    for (const group of groups) {
+      try {
+        const query = `SELECT column1, (${value}) FROM (VALUES ${group}) given`;
+        const computed = await sql.allRows(`compute a column of ${dotted(this.relation)}`, query);
+        for (const [number, text] of computed) values[Number(number)] = text;
+      } catch (error) {
+        // The expression may fail for a change from before the column was added, or for any write to a virtual column, because the server
+        // has never evaluated it there. Halve the group to find those rows. Their values stay unknown, and are read from the table.
+        if (!(error instanceof ConnectorError)) throw error;
+        const half = group.length >> 1;
+        if (half > 0) groups.push(group.slice(0, half), group.slice(half));
+      }
     }
     return values;
   }

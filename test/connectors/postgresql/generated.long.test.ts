@@ -42,6 +42,18 @@ describe.each([
     expect((await changes('t', 2))[1]?.after).toMatchObject({ body: 'unsent', whole: 15, size: 9_605 });
   });
 
+  test.runIf(kind === 'VIRTUAL')('is computed for the other changes of a batch if it fails for one', async () => {
+    const { start, sql, changes } = await setUp(
+      server,
+      'CREATE TABLE t (id int PRIMARY KEY, n int, share int GENERATED ALWAYS AS (12 / n))',
+    );
+    await start();
+    await sql('INSERT INTO t VALUES (1, 2), (2, 0), (3, 3); UPDATE t SET n = 12');
+    const shares = (await changes('t', 6)).map((change) => change?.after?.['share']);
+    // The second row's first value does not exist, so it has the value that the table has now.
+    expect(shares).toEqual([6, 1, 4, 1, 1, 1]);
+  });
+
   test.runIf(kind === 'STORED')('is in the old rows of a table without a key', async () => {
     const { start, sql, changes } = await setUp(server, 'CREATE TABLE t (id int, twice int GENERATED ALWAYS AS (id * 2) STORED)');
     await start();
