@@ -22,9 +22,18 @@ export interface NewCopy {
   exists(): Promise<boolean>;
 }
 
-/** Calls `visit` with each record until it returns true, and returns whether it did. Skips a record for which it throws `DataError`. */
-export async function someRecord(records: AsyncIterable<SinkRecord>, visit: (record: SinkRecord) => boolean): Promise<boolean> {
+/**
+ * Calls `visit` with each record until it returns true, and returns whether it did. Skips a record for which it throws `DataError`.
+ * @param limit The most records to visit. Default: all.
+ */
+export async function someRecord(
+  records: AsyncIterable<SinkRecord>,
+  visit: (record: SinkRecord) => boolean,
+  limit = Number.POSITIVE_INFINITY,
+): Promise<boolean> {
+  let count = 0;
   for await (const record of records) {
+    if (++count > limit) break;
     try {
       if (visit(record)) return true;
     } catch (error) {

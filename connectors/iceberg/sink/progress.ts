@@ -18,7 +18,7 @@ import {
 import type { Table } from '../table/table.ts';
 
 /** Bounds the second check for a rollback. A table to which few records are routed would otherwise cost its topic at each start. */
-const MAX_SEARCHED_OFFSETS = 100_000;
+const MAX_SEARCHED_RECORDS = 100_000;
 
 /** One table's progress in one topic partition, while that partition is assigned to the task. */
 export interface SourceProgress extends SinkPartition {
@@ -277,8 +277,8 @@ export class TableProgress {
   ): Promise<boolean> {
     const start = offset + 1;
     if (start >= firstOffset) return false;
-    const end = Math.min(firstOffset, start + MAX_SEARCHED_OFFSETS);
-    return someRecord(this.#context.readAgain({ topic, partition, offset: start }, end), wouldWrite);
+    const records = this.#context.readAgain({ topic, partition, offset: start }, firstOffset);
+    return someRecord(records, wouldWrite, MAX_SEARCHED_RECORDS);
   }
 
   #loadOffsets(): TableOffsets {
