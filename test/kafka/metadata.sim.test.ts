@@ -61,17 +61,21 @@ describe('Metadata', () => {
     ['enlarged', 'orders', () => world.client.admin.createPartitions('orders', 4)],
   ])('shows a topic that is being %s atomically, and never reports a partition without a leader', async (_, name, change) => {
     const shown = new Set<string>();
+    const look = async () => {
+      for (const topics of [null, [{ name }]]) {
+        const { topics: answered } = await caller.ask(metadata, 5, { topics, allowAutoTopicCreation: false });
+        const partitions = answered.find((topic) => topic.name === name)?.partitions ?? [];
+        shown.add(`${partitions.length} partitions, errors ${[...new Set(partitions.map(({ errorCode }) => errorCode))]}`);
+      }
+    };
+    await look();
     let isDone = false;
     const changed = change().finally(() => {
       isDone = true;
     });
     while (!isDone) {
       await world.cluster.time.run(1);
-      for (const topics of [null, [{ name }]]) {
-        const { topics: answered } = await caller.ask(metadata, 5, { topics, allowAutoTopicCreation: false });
-        const partitions = answered.find((topic) => topic.name === name)?.partitions ?? [];
-        shown.add(`${partitions.length} partitions, errors ${[...new Set(partitions.map(({ errorCode }) => errorCode))]}`);
-      }
+      await look();
     }
     await changed;
     const before = name === 'new' ? '0 partitions, errors ' : '1 partitions, errors 0';

@@ -1,6 +1,6 @@
 /**
- * Sets the log level of all running workers (KIP-976). The level is stored in the status topic. In the topic of definitions, they would
- * mistake it for a connector.
+ * Sets the log level of all running workers (KIP-976). The level is stored in the status topic, because each key in the topic of
+ * definitions is a connector.
  */
 
 import type { CompactedLog } from '../../admin/compacted-log.ts';
