@@ -3,11 +3,13 @@
 import { Cost } from '../../../base/budget.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { isInternal } from '../../../base/internal-topics.ts';
+import type { MetadataImage } from '../../../metadata/image.ts';
+import { until } from '../../time/image-wait.ts';
 import { type Call, timeoutOf, withCallTimeout } from '../call.ts';
 import type { ControllerContext } from '../decisions.ts';
 import { failureOf } from '../failures.ts';
 import { visibleTopic } from './topic-names.ts';
-import { createTopic, type NamedTopic, topicNamed } from './topics.ts';
+import { createTopic, hasLeaders, type NamedTopic, topicNamed } from './topics.ts';
 
 /** How long a client waits for its topic. After that it asks again on its own, as all Kafka clients do. */
 const CREATE_WAIT_MS = 1_000;
@@ -32,14 +34,30 @@ async function getOrCreate(context: ControllerContext, call: Call, name: string)
     broker.authorizer.check(call.caller, 'create-topic', name);
     call.budget?.overdraw(Cost.decision + broker.config.numPartitions * Cost.item);
     const timeoutMs = Math.min(CREATE_WAIT_MS, timeoutOf(broker, call));
-    await withCallTimeout(broker, { signal: call.signal, timeoutMs }, `creating topic ${name}`, () => sharedCreation(context, call, name));
+    await withCallTimeout(broker, { signal: call.signal, timeoutMs }, `creating topic ${name}`, ({ signal }) =>
+      awaitCreation(context, call, name, signal),
+    );
   } catch (thrown) {
     const error = failureOf(broker, thrown);
-    if (!error.retriable && error.code !== 'TOPIC_ALREADY_EXISTS') return { name, topic: undefined, error };
+    if (!error.retriable) return { name, topic: undefined, error };
   }
   const made = topicNamed(broker, name);
   if (made.topic !== undefined) return made;
   return { name, topic: undefined, error: new FlotillaError('LEADER_NOT_AVAILABLE', `Topic ${name} is being created. Try again.`) };
+}
+
+/** Waits until this broker knows the topic and its leaders, also if another broker has created it first. */
+async function awaitCreation(context: ControllerContext, call: Call, name: string, signal: AbortSignal): Promise<void> {
+  try {
+    await sharedCreation(context, call, name);
+  } catch (error) {
+    if (!(error instanceof FlotillaError && error.code === 'TOPIC_ALREADY_EXISTS')) throw error;
+    const isReady = (image: MetadataImage) => {
+      const topicId = image.topicIds.get(name);
+      return topicId !== undefined && hasLeaders(image, topicId);
+    };
+    await until(context.broker.metadata, isReady, signal);
+  }
 }
 
 /** Starts creating the topic, or returns the creation in progress. Concurrent callers share it, so it uses no caller's signal. */
