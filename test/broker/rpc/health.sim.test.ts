@@ -3,7 +3,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { RELEASE } from '../../../src/base/release.ts';
 import type { ClusterHealth } from '../../../src/client/index.ts';
-import { FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
+import { FEATURE_LEVEL, MIN_FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { SimWorld } from '../sim-world.ts';
 
 let world: SimWorld;
@@ -36,7 +36,12 @@ describe('with all brokers up', () => {
     const health = await untilStatus('healthy');
     expect(health).toMatchObject({ featureLevel: FEATURE_LEVEL, topics: 2, partitions: { total: 14, healthy: 14 } });
     expect(health.brokers.map(({ brokerId, state, release, features }) => ({ brokerId, state, release, features }))).toEqual(
-      [1, 2, 3].map((brokerId) => ({ brokerId, state: 'ready', release: RELEASE, features: { min: 1, max: FEATURE_LEVEL } })),
+      [1, 2, 3].map((brokerId) => ({
+        brokerId,
+        state: 'ready',
+        release: RELEASE,
+        features: { min: MIN_FEATURE_LEVEL, max: FEATURE_LEVEL },
+      })),
     );
     for (const { disk } of health.brokers) expect(disk).toMatchObject({ room: 'ample', freeBytes: expect.any(Number) });
     expect(health.brokers.reduce((sum, { leaders }) => sum + leaders, 0)).toBe(14);
