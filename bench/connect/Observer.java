@@ -59,8 +59,9 @@ public class Observer {
     if (!words[0].equals("create")) consumer.assign(List.of(partition));
     switch (words[0]) {
       case "create" -> {
-        // Only whole segments are deleted.
-        var topic = new NewTopic(words[1], 1, (short) 3).configs(Map.of("segment.bytes", "" + (128 << 20)));
+        // A table's topic is compacted. `trim` needs `delete` too, and deletes only whole segments.
+        var configs = Map.of("cleanup.policy", "compact,delete", "segment.bytes", "" + (128 << 20));
+        var topic = new NewTopic(words[1], 1, (short) 3).configs(configs);
         admin.createTopics(List.of(topic)).all().get();
         checked.put(partition, new Checked(0, 0));
       }

@@ -71,12 +71,10 @@ export class Capture {
     return (await Promise.all([ages, write()]))[0];
   }
 
-  /** Waits for all changes, and frees their disk space. @throws PeerError unless each has come once and in order */
+  /** Waits for all changes, and frees their space in the topic. @throws PeerError unless each has come once and in order */
   async check(): Promise<void> {
     await this.#worker.side.observer.request('check', this.#topic, this.#written);
     await this.#worker.side.observer.request('trim', this.#topic);
-    // Both connectors skip truncates by default.
-    await this.#database.truncate();
   }
 
   delete(): Promise<void> {

@@ -16,6 +16,7 @@
  *   --seconds N        duration of `latency`, and of the steady load of `worker` (default 10)
  *   --warm-up N        the longest warm-up of each system, in seconds (default 360)
  *   --code FOLDER      the clone (default: this one) or the package (`dist/flotilla`) that Flotilla's workers run
+ *   --beside FOLDER    measure only `changes`, in turns with that checkout, and without Kafka
  *   --profile FOLDER   Flotilla's workers write a CPU profile of each thread there when it ends
  *   --set KEY=VALUE    a key of Flotilla's workers; --kafka-set is the same for Kafka's
  *   --smoke            use small sizes to check that it works; the figures mean nothing
@@ -27,6 +28,7 @@ import { parseArgs } from 'node:util';
 import { numberFlag, PeerError, runBenchmark } from '../command.ts';
 import { chosen, Figures, type Goal } from '../figures.ts';
 import { MAX_WARM_UP_SECONDS } from '../warm-up.ts';
+import { compareCaptures } from './beside.ts';
 import { noteKill, noteMemory, noteRates, noteStart, type Output, type Plan, SCENARIOS } from './scenarios.ts';
 import { openFlotillaSide, openKafkaSide, profilingInto, type Side } from './sides.ts';
 
@@ -52,6 +54,7 @@ const { values } = parseArgs({
     seconds: { type: 'string' },
     'warm-up': { type: 'string' },
     code: { type: 'string', default: join(import.meta.dirname, '../..') },
+    beside: { type: 'string' },
     profile: { type: 'string' },
     set: { type: 'string', multiple: true, default: [] },
     'kafka-set': { type: 'string', multiple: true, default: [] },
@@ -76,6 +79,7 @@ async function main(): Promise<void> {
   const systems = chosen(values.systems, ['flotilla', 'kafka']);
   const nodeOptions = profilingInto(values.profile);
   const flotilla = { code: values.code, nodeOptions, settings: values.set, compression: values.compression };
+  if (values.beside !== undefined) return compareCaptures(flotilla, values.beside, plan, figures);
   const ours = systems.has('flotilla') ? await measure((opened) => openFlotillaSide(flotilla, opened), plan, figures) : undefined;
   const theirs = systems.has('kafka') ? await measure((opened) => openKafkaSide(values['kafka-set'], opened), plan, figures) : undefined;
   for (const [name, goal] of Object.entries(RATIOS)) {

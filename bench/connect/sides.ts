@@ -29,6 +29,8 @@ export interface Side {
 export interface FlotillaOptions {
   /** The clone or the package that the workers run. */
   readonly code: string;
+  /** The checkout that the brokers run. Default: this one. */
+  readonly brokers?: string;
   readonly nodeOptions: readonly string[];
   /** Worker keys, as `key=value`. */
   readonly settings: readonly string[];
@@ -67,10 +69,10 @@ async function openShared(bootstrap: string, opened: AsyncDisposableStack): Prom
 
 /** Starts three brokers, which stop when `opened` is disposed. */
 export async function openFlotillaSide(
-  { code, nodeOptions, settings, compression }: FlotillaOptions,
+  { code, brokers, nodeOptions, settings, compression }: FlotillaOptions,
   opened: AsyncDisposableStack,
 ): Promise<Side> {
-  const cluster = opened.use(await startFlotilla());
+  const cluster = opened.use(await startFlotilla(brokers === undefined ? {} : { root: resolve(brokers) }));
   const shared = await openShared(cluster.bootstrap, opened);
   return {
     ...shared,

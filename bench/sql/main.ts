@@ -17,7 +17,7 @@
  *   --loads LIST       of `rates`: filter-map, count, window, join (default: all)
  *   --steps LIST       of `memory`, such as sort,join (default: all of memory.ts)
  *   --limit MIB        of `memory` (default 128)
- *   --beside FOLDER    `scan` also measures the workers of this checkout
+ *   --beside FOLDER    `scan` also measures the workers of this checkout, and `view-rate` takes their view as its peer
  *   --records N        records of each load, of the scan and of `view-rate` (default 2,000,000)
  *   --rounds N         rounds of each measurement, of which the median counts (default 3)
  *   --connections N    of `pull`, each with one query under way (default 16)
@@ -124,10 +124,20 @@ await runBenchmark(async () => {
       warmsUp,
       startWorker: (nodeFlags) => startWorker('view-growth', { nodeFlags }),
     });
-  if (scenarios.has('view-rate'))
-    await noteViewRate({ client, figures, records, rounds, warmsUp, startWorker: () => startWorker('view-rate') });
+  if (scenarios.has('view-rate')) {
+    await using opened = new AsyncDisposableStack();
+    const beside = values.beside === undefined ? undefined : await openClusterFor(values.beside, opened);
+    await noteViewRate({ client, figures, records, rounds, warmsUp, beside, startWorker: () => startWorker('view-rate') });
+  }
   figures.end();
 });
+
+/** Starts the brokers of another checkout, for its worker. */
+async function openClusterFor(checkout: string, opened: AsyncDisposableStack) {
+  const { bootstrap } = opened.use(await startFlotilla({ root: resolve(checkout) }));
+  const options = { bootstrap, checkout, directory: directory.join('beside'), nodeFlags: [] };
+  return { client: opened.use(await connect({ bootstrap })), startWorker: () => SqlWorker.start(options) };
+}
 
 function profiling(name: string): string[] {
   return values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${resolve(values.profile, name)}`];
