@@ -5,13 +5,15 @@ ARG BASE=node:26-bookworm-slim
 ARG VERSION=0.1.0
 ARG REVISION=unknown
 
-FROM ${BASE} AS modules
+FROM ${BASE} AS packages
 WORKDIR /flotilla
 COPY package.json package-lock.json ./
+RUN npm ci --omit=dev --workspaces=false --no-audit --no-fund
+
+FROM packages AS modules
 # Remove types and source maps (8 MB).
 # Remove TypeScript (25 MB) too, which npm installs as an optional peer of valibot.
-RUN npm ci --omit=dev --workspaces=false --no-audit --no-fund \
-  && rm -rf node_modules/typescript node_modules/@typescript node_modules/.bin/tsc \
+RUN rm -rf node_modules/typescript node_modules/@typescript node_modules/.bin/tsc \
   && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.[cm]ts' -o -name '*.map' \) -delete
 # Node loads only the CommonJS copies of AWS's credential chain.
 RUN rm -rf node_modules/@aws-sdk/*/dist-es node_modules/@aws-sdk/*/dist-types node_modules/@smithy/*/dist-es node_modules/@smithy/*/dist-types
@@ -21,11 +23,11 @@ RUN rm -rf node_modules/classic-level/deps node_modules/classic-level/prebuilds/
   && find node_modules -type f \( -iname 'readme*.md' -o -iname 'changelog*.md' \) -delete
 
 # Build the bundle that `flotilla start` runs (see src/cli/README.md), and the console's libraries.
-# The development dependencies, which include the bundler, stay in this stage.
-FROM ${BASE} AS bundle
-WORKDIR /build/flotilla
-COPY package.json package-lock.json ./
-RUN npm ci --workspaces=false --ignore-scripts --no-audit --no-fund
+# Of the development dependencies, this stage adds only the bundler and those libraries, in their locked versions.
+FROM packages AS bundle
+RUN npm pkg delete $(node -p "Object.keys(require('./package.json').devDependencies) \
+  .filter((name) => !/^(rolldown|preact|@codemirror.*)$/.test(name)).map((name) => 'devDependencies[' + name + ']').join(' ')") \
+  && npm install --workspaces=false --ignore-scripts --no-audit --no-fund
 COPY src ./src
 RUN node src/cli/bundle/build.ts start && node src/platform/console-libraries/build.ts > src/console/libraries.bundle
 
@@ -39,8 +41,8 @@ COPY --from=modules /flotilla/node_modules ./node_modules
 COPY package.json LICENSE ./
 COPY bin ./bin
 COPY src ./src
-COPY --from=bundle /build/flotilla/src/cli/bundle/start.bundle ./src/cli/bundle/
-COPY --from=bundle /build/flotilla/src/console/libraries.bundle ./src/console/
+COPY --from=bundle /flotilla/src/cli/bundle/start.bundle ./src/cli/bundle/
+COPY --from=bundle /flotilla/src/console/libraries.bundle ./src/console/
 # V8 reuses compiled code only if its options are the same as at run time.
 ENV NODE_COMPILE_CACHE=/flotilla/compiled NODE_OPTIONS=--max-semi-space-size=8
 RUN ln -s /flotilla/bin/flotilla.js /usr/local/bin/flotilla && install -d -o node -g node /var/lib/flotilla "$NODE_COMPILE_CACHE"
@@ -100,7 +102,7 @@ RUN node src/cli/bundle/build.ts worker && node src/cli/bundle/build.ts thread
 
 FROM common AS worker
 COPY --from=libraries /build/connectors ./connectors
-COPY --from=worker-bundles /build/flotilla/src/cli/bundle/worker.bundle /build/flotilla/src/cli/bundle/thread.bundle ./src/cli/bundle/
+COPY --from=worker-bundles /flotilla/src/cli/bundle/worker.bundle /flotilla/src/cli/bundle/thread.bundle ./src/cli/bundle/
 COPY deploy/worker ./deploy/worker
 USER root
 # The compose files mount volumes on all but /plugins.
