@@ -35,7 +35,12 @@ const withProcesses = {
 } satisfies InlineConfig;
 
 const options: Record<Tier, InlineConfig> = {
-  unit: { ...inProcess, exclude: [...defaultExclude, ...TIERS.slice(1).map(globOf)] },
+  unit: {
+    ...inProcess,
+    exclude: [...defaultExclude, ...TIERS.slice(1).map(globOf)],
+    // Most code here runs too briefly to repay V8's best compiler, or its threads for garbage collection.
+    execArgv: [...inProcess.execArgv, '--no-turbofan', '--single-threaded-gc', '--min-semi-space-size=32', '--max-semi-space-size=64'],
+  },
   // These hardly wait, and each further worker must load and optimize the whole broker again.
   sim: {
     ...inProcess,

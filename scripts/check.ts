@@ -10,10 +10,10 @@ import { STAGES, STEPS, type Step, stepsNamed } from './checks/steps.ts';
 import { root } from './repository.ts';
 
 const namesIn = (stage: string) => STEPS.flatMap((step) => (step.stage === stage ? [step.name] : [])).join(' ');
-const USAGE = `npm run check                 lint, types and npm test: what every change must pass
+const USAGE = `npm run check                 lint, types and the unit tests: what every change must pass
 npm run check -- STEP...      only these steps
 npm run check -- --ci         what CI runs after npm test
-npm run check -- --ci STEP... these steps without their variants, as CI runs them
+npm run check -- --ci STEP... these steps without their variants and slow files, as CI runs them
 
 ${STAGES.map((stage) => `${stage.padEnd(6)} ${namesIn(stage)}`).join('\n')}`;
 const OPTIONS = { ci: { type: 'boolean' }, record: { type: 'string' }, help: { type: 'boolean', short: 'h' } } as const;
@@ -26,7 +26,7 @@ function parse(): { steps: readonly Step[]; record: string | undefined } {
       process.exit(0);
     }
     if (values.ci) process.env['VARIANTS'] = 'off';
-    const usual = STEPS.filter(({ name, stage }) => (values.ci ? stage !== 'long' && name !== 'test' : stage === 'quick'));
+    const usual = STEPS.filter(({ name, stage }) => (values.ci ? ['quick', 'ci'].includes(stage) && name !== 'test' : stage === 'quick'));
     return { steps: positionals.length > 0 ? stepsNamed(positionals) : usual, record: values.record };
   } catch (error) {
     console.error(`${(error as Error).message}\nRun npm run check -- --help to see the options.`);

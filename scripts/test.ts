@@ -1,5 +1,6 @@
 /**
- * `npm test` runs the unit tests, and meanwhile kills a leader among three real brokers under load. It ends with what it left out.
+ * `npm test` runs the unit tests that have no step of their own, and meanwhile kills a leader among three real brokers under load. It ends
+ * with what it left out.
  * `npm test -- PATH` runs the tests under that path instead, whatever their tier. All arguments are passed to vitest.
  */
 import { execFile, spawnSync } from 'node:child_process';
@@ -8,6 +9,7 @@ import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
 import { freePorts } from '../test/processes.ts';
 import { shareCompileCache } from './checks/compile-cache.ts';
+import { stepOf } from './checks/steps.ts';
 import { type Tier, testFiles, tierOf } from './checks/tiers.ts';
 import { root, tool } from './repository.ts';
 
@@ -24,11 +26,18 @@ const SLOW_FILE_MS = 5_000;
 const run = ([file = '', ...args]: readonly string[]) => spawnSync(file, args, { cwd: root, stdio: 'inherit' }).status ?? 1;
 const vitest = (...args: string[]) => run([...tool('vitest', 'vitest'), 'run', ...args]);
 
+/** Returns the unit tests that have no step, by their top folders. A list of their files would be too long for Windows. */
+function ownPaths(): Set<string> {
+  const files = testFiles().filter((path) => stepOf(path) === undefined);
+  return new Set(files.map((path) => path.replace(/^([^/]+\/[^/]+\/).*/, '$1')));
+}
+
 function runUnitTests(): { status: number; report: Report } {
   const directory = mkdtempSync(join(tmpdir(), 'flotilla-test-'));
   const file = join(directory, 'report.json');
   try {
-    const status = vitest('--project=unit', '--reporter=dot', '--silent=passed-only', '--reporter=json', `--outputFile.json=${file}`);
+    const reporters = ['--reporter=dot', '--silent=passed-only', '--reporter=json', `--outputFile.json=${file}`];
+    const status = vitest('--project=unit', ...reporters, ...ownPaths());
     return { status, report: JSON.parse(readFileSync(file, 'utf8')) as Report };
   } finally {
     rmSync(directory, { recursive: true });
@@ -64,10 +73,12 @@ const { hasPassed, output } = await failover;
 console.log(output);
 for (const { name, startTime, endTime } of report.testResults.filter((file) => file.endTime - file.startTime > SLOW_FILE_MS))
   console.log(`slow: ${relative(root, name)} took ${Math.round((endTime - startTime) / 1000)} s. Make it cheaper, or change its tier.`);
-const tiers = testFiles().map(tierOf);
-const count = (tier: Tier) => tiers.filter((each) => each === tier).length;
-console.log(`left out: ${count('sim')} files of simulations and ${count('e2e')} with real processes. Run npm run check -- --ci.`);
-console.log(`left out: ${count('long')} files of long tests. Run npm run test:all.`);
+const leftOut = testFiles().filter((path) => stepOf(path) !== undefined);
+const count = (tier: Tier) => leftOut.filter((path) => tierOf(path) === tier).length;
+console.log(`left out: ${count('unit')} files of unit tests for SQL, streams and connectors. Run npm run check.`);
+console.log(
+  `left out: ${count('sim')} files of simulations, ${count('e2e')} with real processes, and ${count('long')} long ones. Run npm run test:all.`,
+);
 console.log(`three real brokers with a leader killed: ${hasPassed ? 'passed' : 'FAILED'}`);
 const skipped = report.numPendingTests === 0 ? '' : `, ${report.numPendingTests} skipped`;
 console.log(`${report.numPassedTests} passed, ${report.numFailedTests} failed${skipped}`);

@@ -9,6 +9,14 @@ permissions:
   contents: read
 
 jobs:
+  # All that CI leaves out, except the long steps.
+  rest:
+    uses: ./.github/workflows/debian.yml
+    with:
+      command: >-
+        .ci/install --all && npm ci &&
+        npm run check -- checks mutations reference interop connectors operations e2e console worker sql upgrade stores proxies
+
   # Each run has its own seed.
   faults:
     uses: ./.github/workflows/debian.yml

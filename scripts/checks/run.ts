@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
 import { root, tool } from '../repository.ts';
 import { failureOf } from './process-tree.ts';
+import { SLOW_FILES } from './slow-files.ts';
 import { filesOf, type Step } from './steps.ts';
 import { VARIANT_FILES } from './variant-files.ts';
 
@@ -76,7 +77,7 @@ async function pendingSignals(): Promise<void> {
 function commandsOf(step: Step): string[][] {
   const commands = (step.commands ?? []).map((command) => command.split(' '));
   if (step.tests === undefined) return commands;
-  const files = filesOf(step).filter((path) => process.env['VARIANTS'] !== 'off' || !(path in VARIANT_FILES));
+  const files = filesOf(step).filter((path) => process.env['VARIANTS'] !== 'off' || !(path in VARIANT_FILES || SLOW_FILES.has(path)));
   // Without a file, vitest would run the whole tier.
   if (files.length === 0) throw new Error(`The step '${step.name}' has no test files.`);
   const serial = step.tests.isSerial ? ['--no-file-parallelism'] : [];

@@ -1,10 +1,10 @@
-/** Every step of the checks. `npm run check`, CI and `npm run test:all` each run one more stage of this list. */
+/** Every step of the checks. `npm run check` runs the first stage, CI the first two, and `npm run test:all` all of them. */
 import { SEED } from '../../test/seeds.ts';
 import { CI_SEEDS, CI_TIER_SEEDS, CORE_SEEDS, OLDER_SEEDS } from '../../test/sim/failed-seeds.ts';
 import { type Tier, testFiles, tierOf } from './tiers.ts';
 import { TOOLS, type Tool } from './tools.ts';
 
-export const STAGES = ['quick', 'ci', 'long'] as const;
+export const STAGES = ['quick', 'ci', 'full', 'long'] as const;
 export type Stage = (typeof STAGES)[number];
 
 export interface Step {
@@ -38,6 +38,8 @@ const BUF = ['buf.yaml', 'buf.gen.yaml'];
 const SEED_LISTS = ['test/sim/failed-seeds.ts'];
 const SIM = 'node test/sim/main.ts';
 const JEPSEN = 'node test/jepsen-lite/main.ts';
+const unit = (folder: string) =>
+  ({ name: `unit-${folder}`, tests: { tier: 'unit', prefix: `test/${folder}/` }, isCpuBound: true }) as const;
 const e2e = (prefix: string) => ({ tier: 'e2e', prefix }) as const;
 const long = (prefix: string) => ({ tier: 'long', prefix }) as const;
 const sharing = (steps: readonly Omit<Step, 'stage'>[]) => steps.map((step) => ({ ...step, canShare: true }));
@@ -58,15 +60,14 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       isCpuBound: true,
     },
     { name: 'test', commands: ['node scripts/test.ts'] },
+    // `npm test` leaves these out, so that it stays within two minutes.
+    ...['sql', 'streams', 'connect', 'connectors'].map(unit),
   ],
   ci: [
-    // Tests have time limits, so they come before the machine is full.
-    { name: 'checks', tests: e2e('test/checks/'), isCpuBound: true, reads: TEST_FILES },
-    { name: 'mutations', tests: e2e('test/mutants/'), isCpuBound: true },
     { name: 'proto', commands: ['node scripts/proto-breaking.ts'], isCpuBound: true, reads: ['proto/', 'buf.yaml'] },
     {
       name: 'seeds-raft',
-      commands: [`${SIM} --core --seeds 100 --from 1000`, `${SIM} --core --list ${CORE_SEEDS}`],
+      commands: [`${SIM} --core --seeds 30 --from 1000`, `${SIM} --core --list ${CORE_SEEDS}`],
       isCpuBound: true,
       reads: SEED_LISTS,
     },
@@ -74,12 +75,6 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     // Only a quarter of the other seeds draw transactions.
     { name: 'seeds-transactions', commands: [`${SIM} --seeds 1 --from 7 --transactions on --tiers off --safety 15000`], isCpuBound: true },
     { name: 'seeds-tiers', commands: [`${SIM} --list ${CI_TIER_SEEDS} --tiers on --safety 30000`], isCpuBound: true, reads: SEED_LISTS },
-    {
-      name: 'reference',
-      commands: ['node scripts/reference.ts'],
-      isCpuBound: true,
-      reads: ['src/', 'typedoc.json', 'tsconfig.json', 'tsconfig.package.json'],
-    },
     // The brokers of concurrent tests would slow each other down, and these tests tell slow disks from healthy ones.
     { name: 'faults', tests: { ...e2e('test/faults/'), isSerial: true }, needs: [cc, mount] },
     // Together, these inject each fault once. long-jepsen has the workloads at their full pace.
@@ -99,11 +94,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       { name: 'sim', tests: { tier: 'sim', prefix: '' } },
       { name: 'docker', tests: { ...e2e('test/docker/'), isSerial: true }, needs: [docker] },
       { name: 'interop', tests: e2e('test/interop/'), needs: CLIENTS },
-      {
-        name: 'connectors',
-        tests: e2e('test/connectors/'),
-        needs: [postgresql, redis, mosquitto, rabbitmq, mongodb, seaweedfs, moto, mysql, java, opensearch],
-      },
+      { name: 'capture', tests: e2e('test/connectors/postgresql/'), needs: [postgresql] },
       { name: 'operations', tests: e2e('test/operations/'), reads: ['src/console/'] },
       { name: 'e2e', tests: e2e(''), reads: PLUGINS },
       { name: 'console', tests: e2e('test/console/'), needs: [chromium], reads: PLUGINS },
@@ -111,8 +102,6 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       { name: 'worker', tests: e2e('test/worker/'), reads: PLUGINS },
       { name: 'sql', tests: e2e('test/sql/'), needs: [postgresql], reads: PLUGINS },
       { name: 'upgrade', tests: e2e('test/upgrade/'), reads: [...WORKER, 'test/upgrade/stored/'] },
-      { name: 'stores', tests: e2e('test/platform/object-store/'), needs: [seaweedfs] },
-      { name: 'proxies', tests: e2e('test/proxies/'), needs: [nginx, haproxy, caddy, chromium] },
       {
         name: 'deploy',
         tests: e2e('test/deploy/'),
@@ -120,6 +109,27 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
         needs: [systemd, helm],
         reads: WORKER,
       },
+    ]),
+  ],
+  // These are as short as CI's steps, but CI has no time for them.
+  full: [
+    // Tests have time limits, so they come before the machine is full.
+    { name: 'checks', tests: e2e('test/checks/'), isCpuBound: true, reads: TEST_FILES },
+    { name: 'mutations', tests: e2e('test/mutants/'), isCpuBound: true },
+    {
+      name: 'reference',
+      commands: ['node scripts/reference.ts'],
+      isCpuBound: true,
+      reads: ['src/', 'typedoc.json', 'tsconfig.json', 'tsconfig.package.json'],
+    },
+    ...sharing([
+      {
+        name: 'connectors',
+        tests: e2e('test/connectors/'),
+        needs: [postgresql, redis, mosquitto, rabbitmq, mongodb, seaweedfs, moto, mysql, java, opensearch],
+      },
+      { name: 'stores', tests: e2e('test/platform/object-store/'), needs: [seaweedfs] },
+      { name: 'proxies', tests: e2e('test/proxies/'), needs: [nginx, haproxy, caddy, chromium] },
     ]),
   ],
   long: [
@@ -287,7 +297,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
 export const STEPS: readonly Step[] = STAGES.flatMap((stage) => stages[stage].map((step) => ({ ...step, stage })));
 const FILES = Map.groupBy(TEST_FILES, (path) => stepOf(path)?.name);
 
-/** Returns the step that runs this test file. Unit tests have none, because `npm test` runs them. */
+/** Returns the step that runs this test file. The unit tests that `npm test` runs have none. */
 export function stepOf(path: string): Step | undefined {
   const tier = tierOf(path);
   const matching = STEPS.filter(({ tests }) => tests !== undefined && tests.tier === tier && path.startsWith(tests.prefix));

@@ -23,7 +23,7 @@ const serverWorks = (name: string) => works(name, '-v') || works(`/usr/sbin/${na
 const debian = (packages: string, isPresent: () => boolean): Tool => ({ isPresent, remedy: `Run apt-get install ${packages}.` });
 const installed = (what: string, ...programs: string[]): Tool => ({
   isPresent: () => programs.every((name) => works('sh', '-c', `command -v ${name}`)),
-  remedy: `Run .ci/install, or install ${what} and put ${programs.join(' and ')} on the PATH.`,
+  remedy: `Run .ci/install --all, or install ${what} and put ${programs.join(' and ')} on the PATH.`,
 });
 /** A server that the tests can also run in a container. Docker is then all that they need. */
 const server = ({ isPresent, remedy }: Tool): Tool =>
@@ -63,7 +63,7 @@ export const TOOLS = {
   mysql: server({
     // MariaDB has a program of the same name.
     isPresent: () => works('sh', '-c', 'mysqld --version | grep -v MariaDB'),
-    remedy: "Run .ci/install, or install MySQL 8 or later and put it on the PATH before MariaDB's mysqld.",
+    remedy: "Run .ci/install --all, or install MySQL 8 or later and put it on the PATH before MariaDB's mysqld.",
   }),
   mariadb: server(debian('mariadb-server-core mariadb-client-core', () => works('mariadbd', '--version'))),
   systemd: debian('systemd', () => works('systemd-analyze', '--version')),
@@ -79,11 +79,11 @@ export const TOOLS = {
   opensearch: {
     isPresent: hasOpenSearch,
     remedy:
-      'Unpack OpenSearch 3 without its security plugin in /opt/opensearch, or name its folder in OPENSEARCH_HOME. .ci/install does that.',
+      'Unpack OpenSearch 3 without its security plugin in /opt/opensearch, or name its folder in OPENSEARCH_HOME. .ci/install --all does that.',
   },
   search: {
     isPresent: () => (!!process.env['OPENSEARCH_URL'] || hasOpenSearch()) && (!!process.env['ELASTICSEARCH_URL'] || hasJava()),
-    remedy: 'Run .ci/install, or name servers without a login in OPENSEARCH_URL and ELASTICSEARCH_URL.',
+    remedy: 'Run .ci/install --all, or name servers without a login in OPENSEARCH_URL and ELASTICSEARCH_URL.',
   },
   kubernetes: {
     isPresent: () => {

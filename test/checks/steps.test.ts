@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
+import { SLOW_FILES } from '../../scripts/checks/slow-files.ts';
 import { STEPS, stepOf, stepsNamed } from '../../scripts/checks/steps.ts';
 import { testFiles, tierOf } from '../../scripts/checks/tiers.ts';
 import { VARIANT_FILES } from '../../scripts/checks/variant-files.ts';
@@ -21,14 +22,14 @@ test.each([
   expect(tierOf(path)).toBe(tier);
 });
 
-test('CI runs every test file that is not long, and test:all runs the rest', () => {
-  const wrong = beyondUnit.filter((path) => stepOf(path)?.stage !== (tierOf(path) === 'long' ? 'long' : 'ci'));
+test('every test file beyond the unit tests has a step, which is a long one only for a long test', () => {
+  const wrong = beyondUnit.filter((path) => !(tierOf(path) === 'long' ? ['long'] : ['ci', 'full']).includes(stepOf(path)?.stage));
   expect(beyondUnit).not.toEqual([]);
   expect(wrong).toEqual([]);
 });
 
 test('every step that runs tests has some, and every step has its own name', () => {
-  const used = new Set(beyondUnit.map(stepOf));
+  const used = new Set(files.map(stepOf));
   expect(STEPS.filter((step) => step.tests !== undefined && !used.has(step))).toEqual([]);
   expect(new Set(STEPS.map(({ name }) => name)).size).toBe(STEPS.length);
 });
@@ -48,7 +49,11 @@ test('a name selects a step or a family of steps, in the given order, and a wron
   expect(() => stepsNamed(['lint', 'jep'])).toThrow("There is no step 'jep'");
 });
 
-test('each file that is a variant names a file that CI runs', () => {
+test("each slow file exists, and belongs to one of CI's steps", () => {
+  expect([...SLOW_FILES].filter((path) => !files.includes(path) || stepOf(path)?.stage !== 'ci')).toEqual([]);
+});
+
+test('each file that is a variant names a file that is neither long nor a variant', () => {
   const shorter = testFiles().filter((path) => tierOf(path) !== 'long');
   for (const [variant, kept] of Object.entries(VARIANT_FILES)) {
     expect(shorter).toEqual(expect.arrayContaining([variant, kept]));

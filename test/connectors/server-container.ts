@@ -14,7 +14,7 @@ export interface Owner {
 
 export const USES_CONTAINERS = process.env['TEST_SERVERS'] === 'docker';
 
-/** The programs that the tests take from each image. Keep the versions close to those of `.ci/install`. */
+/** The programs that the tests take from each image. Keep the versions close to those of `.ci/install --all`. */
 const PROGRAMS_BY_IMAGE: Readonly<Record<string, readonly string[]>> = {
   'chrislusf/seaweedfs:4.18': ['weed'],
   'eclipse-mosquitto:2.0.20': ['mosquitto', 'mosquitto_passwd'],

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { findOwner } from '../../connectors/postgresql-server.ts';
 import { TemporaryDirectory, until } from '../../processes.ts';
 
-/** `.ci/install` puts it there. */
+/** `.ci/install --all` puts it there. */
 export const OPENSEARCH_HOME = process.env['OPENSEARCH_HOME'] ?? '/opt/opensearch';
 
 /** OpenSearch needs its agent. The other options make it start sooner. */
