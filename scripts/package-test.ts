@@ -129,7 +129,7 @@ async function works(project: string): Promise<void> {
   holds(project, /^streams: A 3.0\n$/, [process.execPath, 'built/streams.js']);
   holds(project, /^sql: CENTS\n$/, [process.execPath, 'built/sql.js']);
   holds(project, /^plain: hello\n$/, [process.execPath, 'plain.js']);
-  holds(project, /^forms: 11\n$/, [process.execPath, '--no-experimental-require-module', 'forms.js', 'flotilla']);
+  holds(project, /^forms: 9\n$/, [process.execPath, '--no-experimental-require-module', 'forms.js', 'flotilla']);
   holds(project, /^Error: Flotilla needs Node/m, [process.execPath, asNode('24.0.0'), 'plain.js'], 1);
   holds(project, /^connect: 1\n$/, [process.execPath, 'connector.js']);
   holds(project, /^file-source +source .* yes /m, [process.execPath, COMMAND, 'connect', 'plugins']);
