@@ -193,7 +193,7 @@ describe('an unreachable advertised address', () => {
 });
 
 describe('an offline broker', () => {
-  const stalled = () => expect.stringContaining(`operation.stalled: Still retrying after 5 s: writing to spread-${ledBy.get(2)}.`);
+  const stalled = () => expect.stringMatching(`^operation\\.stalled: Still retrying after 5 s: writing to spread-${ledBy.get(2)}\\.`);
 
   beforeEach(() => {
     for (const broker of BROKERS) doors.set(addressOf(broker), addressOf(broker));

@@ -35,9 +35,9 @@ test('the previous release is the one whose feature level is the lowest supporte
   expect(PREVIOUS_RELEASE.level, 'See "After a release" in test/upgrade/README.md.').toBe(MIN_FEATURE_LEVEL);
 });
 
+/** The test of kills makes the same checks on this cluster. */
 const KILLED = releaseAt(8);
-/** The releases between the first and the previous one take the same migration as the first. */
-const OPENED = [RELEASES[0], ...variants(...RELEASES.slice(1, -1)), PREVIOUS_RELEASE];
+const OPENED = [...RELEASES.filter((release) => release !== KILLED), ...variants(KILLED)];
 
 test.for(OPENED)('a cluster of feature level $level has all that was put in, and goes on', async (release) => {
   await using stored = await unpackCluster(release);
