@@ -1,7 +1,8 @@
 /**
  * The files that CI has no time for. Every other run has them, and so does `npm run test:all`. Unlike a variant, such a file may be the
  * only test of its subject. CI keeps nearly all simulations of the core, and the quick ones of each feature. A feature's simulation belongs
- * here from about four CPU seconds on, and a test with real processes from about fifteen.
+ * here from about four CPU seconds on, and a test with real processes from about fifteen. Of `operations` and `interop`, CI keeps three
+ * files each, which were chosen by their subjects.
  */
 export const SLOW_FILES: ReadonlySet<string> = new Set([
   'test/admin/flows/groups.sim.test.ts',

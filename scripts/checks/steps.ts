@@ -60,7 +60,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       isCpuBound: true,
     },
     { name: 'test', commands: ['node scripts/test.ts'] },
-    // `npm test` leaves these out, so that it stays within two minutes.
+    // `npm test` leaves these out, because it should take only two minutes.
     ...['sql', 'streams', 'connect', 'connectors'].map(unit),
   ],
   ci: [

@@ -19,7 +19,7 @@ const TRANSACTIONS_TOPIC_RESERVED_LEVEL = 6;
 /** Upper bounds on the encoded size of a pinPartitions record: its fixed part, and each partition in it. */
 const PIN_RECORD_BYTES = 32;
 const PINNED_PARTITION_BYTES = 3;
-/** The room for pins in one entry. The rest is left for the other records. */
+/** The most bytes of one metadata entry for the records that pin partitions. The migration's other records need the rest. */
 const MAX_PIN_BYTES = MAX_OPERATION_BYTES / 2;
 
 /** Whether the broker that gave this answer runs an earlier release than this one. */

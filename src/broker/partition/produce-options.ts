@@ -22,7 +22,7 @@ export interface ProduceOptions {
    * about batches that look like duplicates. Default: every id has one producer.
    */
   readonly mayBeSharedId?: ((producerId: number) => boolean) | undefined;
-  /** The clock for the arrival times of job ids. A batch that has any needs it. */
+  /** The clock for the arrival times of job ids. Required if the batch has job ids. */
   readonly idClock?: IdClock | undefined;
   /** The result of inspecting the batch. If not set, the partition inspects it on the event loop. */
   readonly inspection?: Inspection | undefined;

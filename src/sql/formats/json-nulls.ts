@@ -45,7 +45,7 @@ export class JsonNulls {
     this.#columns = columns;
   }
 
-  /** Returns the headers for a row's record: `others`, and the header of JSON's nulls if the row has any. */
+  /** Returns `others`, plus a header that lists where the row has JSON's `null`. Readers could not tell that from SQL's NULL. */
   headersOf(row: Row, others: readonly RecordHeader[]): readonly RecordHeader[] {
     const paths: JsonPath[] = [];
     const collect: Visit = (value, path) => {

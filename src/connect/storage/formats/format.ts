@@ -55,7 +55,7 @@ export function codecOf({ blocks }: Codecs, name: keyof Codecs['blocks']): Codec
       try {
         return codec.decompress(bytes, maxBytes);
       } catch (error) {
-        // A library that does not load is no fault of the file.
+        // Pass on a codec's failure to load, because a DataError would report a sound file as damaged.
         if (error instanceof FlotillaError && error.code === 'UNSUPPORTED_COMPRESSION_TYPE') throw error;
         throw new DataError(`A block of ${name} is damaged, or has more than ${maxBytes} bytes: ${messageOf(error)}`);
       }

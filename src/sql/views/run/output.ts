@@ -44,7 +44,7 @@ export class Output {
   readonly #view: ViewGraph;
   readonly #held: HeldRows;
   readonly #holdsFailures: boolean;
-  /** When the held rows stop the view, in milliseconds since 1970. Infinity if there are none. */
+  /** When the view stops unless its failed rows are replaced first, in milliseconds since 1970. Infinity if it holds none. */
   #dueAtMs = Number.POSITIVE_INFINITY;
 
   constructor(context: OperatorContext, view: ViewGraph) {

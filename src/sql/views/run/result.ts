@@ -82,7 +82,7 @@ export class Result implements ViewOperator<readonly KeyedChange[]> {
     return this.#rows.get(id)?.group;
   }
 
-  /** Stores a group with an id's row, or deletes it. {@link replaceRow} or {@link keepRow} must follow before the commit. */
+  /** Sets the group state kept with a row, or removes it. {@link replaceRow} or {@link keepRow} must follow before the commit. */
   setGroup(id: string, group: Group | undefined): void {
     const rows = this.#rows.get(id) ?? emptyRows();
     rows.group = group;
