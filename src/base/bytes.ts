@@ -26,6 +26,22 @@ export function copyOf(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return new Uint8Array(bytes);
 }
 
+/** Returns views of the bytes from `start` to `end` of the buffers, counted as if they stood back to back. */
+export function rangeOf(buffers: readonly Uint8Array[], start: number, end: number): Uint8Array[] {
+  const parts: Uint8Array[] = [];
+  let at = 0;
+  for (const buffer of buffers) {
+    if (at >= end) break;
+    const part = buffer.subarray(Math.max(0, start - at), end - at);
+    if (part.length > 0) parts.push(part);
+    at += buffer.length;
+  }
+  return parts;
+}
+
+/** The size of a page of memory, and the alignment that a write needs to bypass the page cache. */
+export const PAGE_BYTES = 4096;
+
 /**
  * Returns a zero-filled buffer that starts on a memory page, so that a disk can write it without a copy. V8 maps whole pages for a
  * resizable buffer.

@@ -83,6 +83,9 @@ export interface OpenOptions {
   readonly synced?: boolean;
 }
 
+/** Whether a write has left its bytes in the page cache, or has sent them to the device already, so that a sync has little to do. */
+export type WritePath = 'cached' | 'uncached';
+
 export interface DiskFile {
   size(): Promise<number>;
   /**
@@ -90,8 +93,11 @@ export interface DiskFile {
    * `length` bytes, and the result is a view of it.
    */
   read(position: number, length: number, buffer?: Uint8Array): Promise<Uint8Array>;
-  /** Writes all bytes of all buffers at `position`. The buffers must not be changed until it resolves (hazard B42). */
-  write(position: number, buffers: readonly Uint8Array[]): Promise<void>;
+  /**
+   * Writes all bytes of all buffers at `position`. The buffers must not be changed until it resolves (hazard B42). They need a
+   * {@link sync} wherever they went.
+   */
+  write(position: number, buffers: readonly Uint8Array[]): Promise<WritePath>;
   /** Makes all earlier writes durable (fdatasync). A rejection is fatal: the process must exit (hazard B25). */
   sync(): Promise<void>;
   /** Writes all bytes and resolves once they are durable. Earlier writes may still need a {@link sync}. A rejection is fatal here too. */

@@ -4,9 +4,8 @@
  */
 import fs from 'node:fs';
 import { promisify } from 'node:util';
-import { isPageAligned, pageAligned } from '../../base/bytes.ts';
+import { isPageAligned, PAGE_BYTES, pageAligned } from '../../base/bytes.ts';
 
-const PAGE_BYTES = 4096;
 /** The size of a staging buffer. Bytes that are not page-aligned in memory are copied into one first, if they fit. */
 const STAGE_BYTES = 64 << 10;
 

@@ -6,14 +6,15 @@ import fs from 'node:fs';
 import fsPromises from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { lengthOf } from '../../base/bytes.ts';
-import type { Disk, DiskFile, DiskLock, DiskSpace, OpenOptions } from '../../base/environment.ts';
+import { lengthOf, PAGE_BYTES, rangeOf } from '../../base/bytes.ts';
+import type { Disk, DiskFile, DiskLock, DiskSpace, OpenOptions, WritePath } from '../../base/environment.ts';
 import { DirectWrites, openDirect } from './direct-writes.ts';
 import { LONG_SYNC_BYTES, LONG_TRANSFER_BYTES, runLongOperation } from './file-threads.ts';
 import { acquireLock } from './lock.ts';
 import { PRIVATE_DIRECTORY, PRIVATE_FILE } from './private.ts';
 import { rename } from './rename.ts';
 import { ThreadProbe } from './thread-probe.ts';
+import { MIN_UNCACHED_BYTES, writeUncached } from './uncached-writes.ts';
 
 /** Linux's IOV_MAX. A writev with more buffers fails with EINVAL. */
 const IOV_MAX = 1024;
@@ -154,6 +155,8 @@ class NodeFile implements DiskFile {
   readonly #probe: ThreadProbe | undefined;
   /** The bytes that were written since the last sync began. */
   #unsyncedBytes = 0;
+  /** Whether the file was read since it was opened. Its readers will then want what is written next, so that goes to the page cache. */
+  #hasReaders = false;
 
   constructor(fd: number, isSynced: boolean, direct?: Direct, probe?: ThreadProbe) {
     this.#probe = probe;
@@ -167,6 +170,7 @@ class NodeFile implements DiskFile {
   }
 
   read(position: number, length: number, buffer?: Uint8Array): Promise<Uint8Array> {
+    this.#hasReaders = true;
     if (length < LONG_TRANSFER_BYTES) return this.#read(position, length, buffer);
     return runLongOperation(() => this.#read(position, length, buffer));
   }
@@ -188,11 +192,24 @@ class NodeFile implements DiskFile {
     });
   }
 
-  write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+  async write(position: number, buffers: readonly Uint8Array[]): Promise<WritePath> {
     const bytes = lengthOf(buffers);
     this.#unsyncedBytes += bytes;
-    if (bytes < LONG_TRANSFER_BYTES) return this.#write(position, buffers);
-    return runLongOperation(() => this.#write(position, buffers));
+    if (bytes >= MIN_UNCACHED_BYTES && !this.#hasReaders && !this.#isSynced)
+      return runLongOperation(() => this.#writeUncached(position, buffers, bytes));
+    await (bytes < LONG_TRANSFER_BYTES ? this.#write(position, buffers) : runLongOperation(() => this.#write(position, buffers)));
+    return 'cached';
+  }
+
+  /** Writes the whole pages past the page cache, and the rest through it. The parts go in order, so that the file grows without a hole. */
+  async #writeUncached(position: number, buffers: readonly Uint8Array[], bytes: number): Promise<WritePath> {
+    const pagesStart = (PAGE_BYTES - (position % PAGE_BYTES)) % PAGE_BYTES;
+    const pagesEnd = bytes - ((position + bytes) % PAGE_BYTES);
+    await this.#write(position, rangeOf(buffers, 0, pagesStart));
+    const pages = rangeOf(buffers, pagesStart, pagesEnd);
+    const done = pagesStart + (await writeUncached(this.#fd, position + pagesStart, pages));
+    await this.#write(position + done, rangeOf(buffers, done, bytes));
+    return done === pagesEnd ? 'uncached' : 'cached';
   }
 
   #write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
@@ -247,18 +264,9 @@ class NodeFile implements DiskFile {
     const written = await new Promise<number>((resolve, reject) => {
       fs.writev(this.#fd, buffers, position, (error, count) => (error ? reject(error) : resolve(count)));
     });
-    if (written < total) await this.#finishVector(position, buffers, written);
+    // Short writes are rare (a full disk, a signal).
+    if (written < total) await this.#write(position + written, rangeOf(buffers, written, total));
     return total;
-  }
-
-  /** Writes the rest after a short writev, one buffer at a time. Short writes are rare (a full disk, a signal). */
-  async #finishVector(position: number, buffers: readonly Uint8Array[], written: number): Promise<void> {
-    let start = 0;
-    for (const buffer of buffers) {
-      const skip = Math.min(Math.max(written - start, 0), buffer.length);
-      if (skip < buffer.length) await this.#writeAll(position + start + skip, buffer.subarray(skip));
-      start += buffer.length;
-    }
   }
 }
 

@@ -3,7 +3,7 @@
  * optimized code through short pauses (heap.ts). Without this module, an idle broker would stay as large as its last load made it.
  */
 import { getHeapStatistics } from 'node:v8';
-import { trimNativeHeap } from './malloc-trim.ts';
+import { trimNativeHeap } from '../native/libc.ts';
 import { collect, shrinkHeap } from './query-heap.ts';
 
 export const SAMPLE_INTERVAL_MS = 10_000;

@@ -2,7 +2,7 @@
  * A disk that limits the number of open files, because there can be more segments than a process may keep open. A file stays open after use
  * while there is room. At the limit, the least recently used file is closed. It reopens automatically on its next use.
  */
-import type { Disk, DiskFile } from '../../base/environment.ts';
+import type { Disk, DiskFile, WritePath } from '../../base/environment.ts';
 import { DiskLayer } from './layer.ts';
 
 /** How many files to examine when looking for one to close. */
@@ -214,7 +214,7 @@ class PooledFile implements DiskFile {
     return this.#use((file) => file.read(position, length, buffer));
   }
 
-  write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+  write(position: number, buffers: readonly Uint8Array[]): Promise<WritePath> {
     return this.#change((file) => file.write(position, buffers));
   }
 
@@ -268,11 +268,12 @@ class PooledFile implements DiskFile {
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 
-  #change(work: (file: DiskFile) => Promise<void>): Promise<void> {
+  #change<T>(work: (file: DiskFile) => Promise<T>): Promise<T> {
     return this.#use(async (file) => {
-      await work(file);
+      const result = await work(file);
       this.#unsynced = true;
       this.#syncedByEviction = false;
+      return result;
     });
   }
 

@@ -3,7 +3,7 @@
  * lets writes in flight finish, votes be written, and segments be dropped, which needs a little space before it frees any. An operation
  * that gets ENOSPC is retried once after the reserve is released. A second ENOSPC reaches the caller.
  */
-import type { Disk, DiskFile, Logger, OpenOptions } from '../../base/environment.ts';
+import type { Disk, DiskFile, Logger, OpenOptions, WritePath } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import { DiskLayer } from './layer.ts';
 
@@ -147,7 +147,7 @@ class ReservedFile implements DiskFile {
     return this.#file.read(position, length, buffer);
   }
 
-  write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+  write(position: number, buffers: readonly Uint8Array[]): Promise<WritePath> {
     return this.#disk.retried(() => this.#file.write(position, buffers));
   }
 

@@ -11,12 +11,12 @@ import { HeldTails, MAX_HELD_MEMORY, SMALL_TAIL_BYTES, type TailSize } from './h
 
 /** How long committed entries may wait until they are written or held. */
 const WRITE_AFTER_MS = 200;
-/** A log with this many pending bytes is written immediately. One full batch from the SDK is enough. */
-const WRITE_AT_BYTES = 384 << 10;
+/** A log with this many pending bytes is written immediately. A run this long is worth writing past the page cache. */
+const WRITE_AT_BYTES = 2 << 20;
 /** With this many pending bytes over all logs, all of them are written or held immediately. */
 const WRITE_ALL_AT_BYTES = 32 << 20;
 /**
- * A log with this many unsynced bytes is synced, long before the write-ahead log requires it. Otherwise the kernel would write them out in
+ * A log with this many unsynced bytes in the page cache is synced, long before the write-ahead log requires it. Otherwise the kernel would write them out in
  * bursts of hundreds of MB, and each burst would stall the syncs of the write-ahead log.
  */
 export const SYNC_AT_BYTES = 8 << 20;
@@ -94,7 +94,7 @@ export interface WritableLog {
   readonly hasSharedRuns: boolean;
   /** Writes the pending entries. Concurrent calls share one pass. */
   write(): Promise<void>;
-  /** Bytes that are written but not synced. */
+  /** The written bytes that wait in the page cache for a sync. */
   readonly unsyncedBytes: number;
   /** Writes and syncs. */
   flush(): Promise<void>;

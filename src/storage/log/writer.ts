@@ -97,6 +97,7 @@ export class LogWriter {
     return this.#written;
   }
 
+  /** The written bytes that wait in the page cache for a sync. */
   get unsyncedBytes(): number {
     return this.#unsyncedBytes;
   }
@@ -272,8 +273,8 @@ export class LogWriter {
     const run = this.#tail.firstIndex <= untilIndex ? this.#tail.run(untilIndex, RUN_BYTES) : undefined;
     const entries = [...shared, ...(run?.entries ?? NONE)];
     const { index, nextOffset } = must(entries.at(-1), 'entries are pending');
-    await segment.append(entries, () => {
-      this.#unsyncedBytes += this.#shared.bytes + (run?.bytes ?? 0);
+    await segment.append(entries, (path) => {
+      if (path === 'cached') this.#unsyncedBytes += this.#shared.bytes + (run?.bytes ?? 0);
       this.#shared.clear();
       if (run !== undefined) this.#tail.drop(run);
       this.#written = { index, nextOffset };

@@ -34,7 +34,7 @@ export class RepairedFiles {
     await closeAll(this.#open.values());
   }
 
-  async #orFail(work: Promise<void>): Promise<void> {
+  async #orFail(work: Promise<unknown>): Promise<void> {
     try {
       await work;
     } catch (error) {

@@ -5,7 +5,7 @@
  */
 import { assert, must } from '../../base/assert.ts';
 import { concat } from '../../base/bytes.ts';
-import type { Disk, DiskFile } from '../../base/environment.ts';
+import type { Disk, DiskFile, WritePath } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { closeAll } from '../disk/files.ts';
 
@@ -106,7 +106,7 @@ export class SegmentFiles {
    * Appends without a sync. Except for `.log`, a few bytes stay in memory until the next {@link sync} or {@link writeDeferred}. Until
    * then, only {@link read} sees them.
    */
-  async write(extension: Extension, position: number, buffers: readonly Uint8Array[]): Promise<void> {
+  async write(extension: Extension, position: number, buffers: readonly Uint8Array[]): Promise<WritePath> {
     if (extension === 'log') return this.#write(extension, position, buffers);
     const before = this.#deferred[extension];
     const start = before?.position ?? position;
@@ -115,6 +115,7 @@ export class SegmentFiles {
     const bytes = concat([before?.bytes ?? new Uint8Array(0), ...buffers]);
     this.#deferred[extension] = { position: start, bytes };
     if (bytes.length > MAX_DEFERRED_BYTES) await this.#writeDeferred(extension);
+    return 'cached';
   }
 
   async writeDeferred(): Promise<void> {
@@ -132,12 +133,13 @@ export class SegmentFiles {
     this.#deferred[extension] = bytes.length === 0 ? undefined : { position: end, bytes };
   }
 
-  async #write(extension: Extension, position: number, buffers: readonly Uint8Array[]): Promise<void> {
+  async #write(extension: Extension, position: number, buffers: readonly Uint8Array[]): Promise<WritePath> {
     const file = await this.#file(extension);
-    await file.write(position, buffers);
+    const path = await file.write(position, buffers);
     // Mark the file as dirty only after the write, because a sync that ran in the meantime did not cover it.
     this.#markDirty(extension);
     if (position === 0) this.#namesDurable = false;
+    return path;
   }
 
   async size(extension: Extension): Promise<number> {

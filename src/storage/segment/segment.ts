@@ -12,7 +12,7 @@
 
 import { assert, must } from '../../base/assert.ts';
 import { assertNotFreed } from '../../base/counted-buffers.ts';
-import type { Disk } from '../../base/environment.ts';
+import type { Disk, WritePath } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { Entry, EntryKind } from '../../raft/core/entry.ts';
 import type { LogPosition } from '../../raft/core/types.ts';
@@ -131,9 +131,9 @@ export class Segment {
   /**
    * Appends entries, without a sync. A few rows and Raft's own payloads stay in memory until the sync, so a small append costs one write
    * and one open file. `appended` is called in the step in which the segment grows, so that the caller can forget its own copy of the
-   * entries before anything counts them twice.
+   * entries before anything counts them twice. It learns where the batches went.
    */
-  async append(entries: readonly Entry[], appended?: () => void): Promise<void> {
+  async append(entries: readonly Entry[], appended?: (path: WritePath) => void): Promise<void> {
     assert(!this.cleaned, 'a cleaned segment takes no entries', this.name);
     const rows = new Uint8Array(entries.length * INDEX_ROW_BYTES);
     const logPayloads: Uint8Array[] = [];
@@ -154,14 +154,14 @@ export class Segment {
       if (entry.payload.length > 0) (inLog ? logPayloads : controlPayloads).push(entry.payload);
     }
     assert(logEnd <= MAX_FILE_BYTES, 'a segment is below 4 GiB; lower segment.bytes', logEnd);
-    if (logPayloads.length > 0) await this.#files.write('log', this.logBytes, logPayloads);
+    const path = logPayloads.length > 0 ? await this.#files.write('log', this.logBytes, logPayloads) : 'cached';
     if (controlPayloads.length > 0) await this.#files.write('control', this.#controlBytes, controlPayloads);
     await this.#files.write('entries', this.#rowCount * INDEX_ROW_BYTES, [rows]);
     for (const entry of entries) index.add({ nextOffset: entry.nextOffset, maxTimestamp: maxTimestampOf(entry) });
     this.logBytes = logEnd;
     this.#controlBytes = controlEnd;
     this.#rowCount += entries.length;
-    appended?.();
+    appended?.(path);
   }
 
   /** Writes the bytes that are buffered in memory. Call it before other code reads the segment's files directly. */

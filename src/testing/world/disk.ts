@@ -8,7 +8,7 @@
 
 import { assert, must } from '../../base/assert.ts';
 import { concat } from '../../base/bytes.ts';
-import type { Disk, DiskFile, DiskLock, DiskSpace, Random, Scheduler } from '../../base/environment.ts';
+import type { Disk, DiskFile, DiskLock, DiskSpace, Random, Scheduler, WritePath } from '../../base/environment.ts';
 import { randomBelow } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { frozenCopyOf } from './disk-content.ts';
@@ -452,11 +452,11 @@ class SimFile implements DiskFile {
     return this.#run('read', 0, () => this.#inode.read(position, length, buffer));
   }
 
-  write(position: number, buffers: readonly Uint8Array[]): Promise<void> {
+  async write(position: number, buffers: readonly Uint8Array[]): Promise<WritePath> {
     const [only] = buffers;
     const bytes = buffers.length === 1 && only !== undefined ? frozenCopyOf(only) : concat(buffers);
     const growth = Math.max(0, position + bytes.length - this.#inode.size);
-    return this.#run(
+    await this.#run(
       'write',
       growth,
       (outcome) => {
@@ -465,6 +465,7 @@ class SimFile implements DiskFile {
       },
       () => assert(areStill(buffers, bytes), 'a buffer must not change while its write is in flight (B42)', this.path),
     );
+    return 'cached';
   }
 
   sync(): Promise<void> {

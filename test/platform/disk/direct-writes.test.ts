@@ -4,9 +4,10 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import type { DiskFile } from '../../../src/base/environment.ts';
 import { NodeDisk } from '../../../src/platform/disk/disk.ts';
+import { hasDirect } from './has-direct.ts';
 
 const PAGE = 4096;
-const { O_DIRECT, O_DSYNC, O_WRONLY } = fs.constants;
+const { O_DIRECT, O_DSYNC } = fs.constants;
 const pages = (count: number, text: string) => Buffer.alloc(count * PAGE, text);
 
 let directory: string;
@@ -33,19 +34,6 @@ it('a synced file reads back aligned, unaligned, concurrent and very large write
   await file.writeSynced(2052 * PAGE, [Buffer.from('end')]);
   expect(await holds(pages(1, 'a'), pages(1, 'c'), pages(1, 'b'), pages(2049, 'd'), Buffer.from('end'))).toBe(true);
 });
-
-/** Not every file system has O_DIRECT: tmpfs before Linux 6.6 does not. */
-function hasDirect(): boolean {
-  const path = join(tmpdir(), `flotilla-direct-${process.pid}`);
-  try {
-    fs.closeSync(fs.openSync(path, O_WRONLY | fs.constants.O_CREAT | O_DIRECT));
-    return process.platform === 'linux';
-  } catch {
-    return false;
-  } finally {
-    fs.rmSync(path, { force: true });
-  }
-}
 
 describe.runIf(hasDirect())('with O_DIRECT', () => {
   /** Records how each later write is done. The first write fails with the code `first`, or writes only that many bytes. */

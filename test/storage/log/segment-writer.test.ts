@@ -83,11 +83,11 @@ describe('logs with something to write', () => {
     expect(done).toEqual(['b writes']);
   });
 
-  it('are written at once when they reach 384 KiB', () => {
+  it('are written at once when they reach 2 MiB', () => {
     const { done, log, add } = world();
     const a = log('a');
     add(log('b'), 1);
-    add(a, 384 * 1024 - 1);
+    add(a, 2 * MIB - 1);
     expect(done).toEqual([]);
     add(a, 1);
     expect(done.splice(0)).toEqual(['a writes']);
@@ -150,7 +150,7 @@ describe('logs with something to write', () => {
       FakeLog,
     ];
     for (const each of [a, b, c, a]) {
-      add(each, MIB);
+      add(each, 2 * MIB);
       await turn();
     }
     expect(done.splice(0)).toEqual(['a writes', 'a flushes', 'b writes', 'c writes', 'a writes']);
@@ -165,7 +165,7 @@ describe('logs with something to write', () => {
   it('end the process if a sync fails (B25)', async () => {
     const { failures, log, add, turn } = world();
     const error = new Error('EIO');
-    add(log('a', { unsyncedBytes: 8 * MIB, flush: () => Promise.reject(error) }), MIB);
+    add(log('a', { unsyncedBytes: 8 * MIB, flush: () => Promise.reject(error) }), 2 * MIB);
     await turn();
     expect(failures).toEqual([error]);
   });
@@ -259,7 +259,7 @@ describe('on a broker with many logs', () => {
   it('entries that a write has left behind are not forgotten', async () => {
     const { environment, done, log, add, turn } = world({ isOn: true });
     const a = log('a', { mayHold: true });
-    add(a, MIB);
+    add(a, 2 * MIB);
     a.pendingBytes = 10;
     await turn();
     environment.advance(200);

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import { brokerMallocSettings } from '../../../src/platform/process/heap.ts';
 
-const MODULE = new URL('../../../src/platform/process/malloc-trim.ts', import.meta.url);
+const MODULE = new URL('../../../src/platform/native/libc.ts', import.meta.url);
 const hasGlibc = process.report.getReport().header.glibcVersionRuntime !== undefined;
 
 /** Frees 100 buffers of 1 MiB below one that stays, and prints how many MiB the trim then returns. */
