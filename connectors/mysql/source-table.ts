@@ -1,16 +1,9 @@
 /** Reads a captured table for `flotilla connect verify`. */
-import {
-  type ComparedType,
-  ConnectorError,
-  type Schema,
-  type SourceRecord,
-  type SourceTable,
-  type SourceTableContext,
-} from 'flotilla/connect';
-import { type ColumnCheck, chooseTable, planChecks, storedTopicNames, withRequiredFields } from '../common/debezium/source-table.ts';
+import { ConnectorError, type Schema, type SourceRecord, type SourceTable, type SourceTableContext } from 'flotilla/connect';
+import { chooseTable, planChecks, storedTopicNames, withRequiredFields } from '../common/debezium/source-table.ts';
+import { checkOf } from './checks.ts';
 import type { Config } from './config.ts';
-import { Connection, qualified, quoted, type RawRow } from './connection.ts';
-import type { Column, DataType } from './ddl/index.ts';
+import { Connection, qualified, type RawRow } from './connection.ts';
 import { describeTable, listTables } from './describe.ts';
 import { Events } from './events.ts';
 import { buildFilters, dottedName } from './filters.ts';
@@ -19,24 +12,8 @@ import { untilVisible } from './incremental/watermarks.ts';
 import { parseOffset } from './position.ts';
 import { describeServer, fetchBinlogStatus, isBefore } from './server.ts';
 import { CapturedTable } from './table.ts';
-import { isBinary, isShape } from './types/cell.ts';
 
 const BATCH_ROWS = 1_000;
-/** The types whose text means more than its characters. */
-const KINDS: Partial<Record<DataType, Exclude<ComparedType['kind'], 'list' | 'map' | 'struct'>>> = {
-  tinyint: 'number',
-  smallint: 'number',
-  mediumint: 'number',
-  int: 'number',
-  bigint: 'number',
-  decimal: 'number',
-  year: 'number',
-  json: 'json',
-  date: 'date',
-  time: 'time',
-  datetime: 'timestamp',
-  timestamp: 'instant',
-};
 
 export async function openTable(context: SourceTableContext<Config>, connector: Flavor, given: string): Promise<SourceTable> {
   using failed = new DisposableStack();
@@ -57,7 +34,7 @@ export async function openTable(context: SourceTableContext<Config>, connector: 
     const checked = described.table.columns.map((column, at) => ({
       name: column.name,
       selection: table.selections[at] as string,
-      checkOf: (schema: Schema) => checkOf(column, schema),
+      checkOf: (schema: Schema) => checkOf(column, schema, config, server.flavor),
     }));
     const { selections, restore } = planChecks(config, table, checked);
     const recordOf = (row: RawRow): SourceRecord => restore(events.read(table, table.rowOfResult(row), source), row);
@@ -93,17 +70,4 @@ export async function openTable(context: SourceTableContext<Config>, connector: 
     },
     [Symbol.dispose]: () => sql.close(),
   };
-}
-
-/** Returns how the server says what a column holds. It has no such form for a shape, a vector, or bytes that records have as text. */
-function checkOf({ name, type }: Column, schema: Schema): ColumnCheck | undefined {
-  const column = quoted(name);
-  if (isShape(type) || type === 'vector') return undefined;
-  if (type === 'bit') return { selection: `BIN(${column})`, type: { kind: 'bits' } };
-  // The server prints a FLOAT, and a DOUBLE with a declared scale, with too few digits.
-  if (type === 'float' || type === 'double')
-    return { selection: `${column} + 0e0`, type: { kind: schema.type === 'float' ? 'float' : 'number' } };
-  if (!isBinary(type)) return { selection: column, type: { kind: KINDS[type] ?? 'text' } };
-  if (schema.type !== 'bytes') return undefined;
-  return { selection: `HEX(${column})`, type: { kind: 'bytes' }, parse: (text) => Buffer.from(text, 'hex') };
 }

@@ -19,6 +19,7 @@ import type { Session } from './session.ts';
 import { lacksChanges, requireLoggedTables } from './unlogged.ts';
 
 const SKIP_UNREADABLE = 'schema.history.internal.skip.unparseable.ddl';
+const INDIRECT_CHANGES = 'It names only other tables, but their triggers, views or functions may have changed captured ones.';
 
 /** Handles the SQL statements in the binlog: updates the catalog, produces records, and marks tables as stale. */
 export class Statements {
@@ -72,17 +73,13 @@ export class Statements {
       await requireLoggedTables(session, this.#snapshots.stale, definitions.tables());
   }
 
+  /** A statement for other tables may have changed any captured one too, because the binlog does not say what it has set off. */
   #checkDml(names: readonly TableName[], event: Event): void {
-    const { filters, context } = this.#session;
-    const tables = names.filter(filters.captures);
-    if (tables.length > 0 || names.length === 0) reportGap(this.#session, this.#snapshots.stale, GAPS.statement, { event, tables });
-    // Hosted servers write their heartbeats to built-in databases as statements, which needs no warning.
-    else if (!names.every(({ database }) => isBuiltIn(database)))
-      context.warn(
-        'statements',
-        'A session logs changes of other tables as statements. If triggers or functions pass them on to captured tables, the topics ' +
-          `lack those changes. ${GAPS.statement.remedy}`,
-      );
+    const session = this.#session;
+    const { stale } = this.#snapshots;
+    const tables = names.filter(session.filters.captures);
+    if (tables.length > 0 || names.length === 0) reportGap(session, stale, GAPS.statement, { event, tables });
+    else if (!names.every(isHousekeeping)) reportGap(session, stale, GAPS.statement, { event, detail: INDIRECT_CHANGES });
   }
 
   /**
@@ -163,6 +160,11 @@ export class Statements {
     const source = events.source(database, [...tables].join(), origin);
     records.push(events.schemaChange(database, ddlOf(statement, change, all.length), tableChanges([change]), source));
   }
+}
+
+/** Hosted servers write their heartbeats to built-in databases as statements, and pt-table-checksum does so with its own table. */
+function isHousekeeping(table: TableName): boolean {
+  return isBuiltIn(table.database) || dottedName(table) === 'percona.checksums';
 }
 
 /** Returns the DDL for one change's record. A DROP or RENAME of several tables is split, so that a consumer can run each record's DDL. */

@@ -2,6 +2,7 @@ import { defineSource, defineTransform } from 'flotilla/connect';
 import type { GivenConfig } from 'flotilla/connect/testing';
 import { describe, expect, it } from 'vitest';
 import { type LogFields, type Logger, silentLogger } from '../../src/base/environment.ts';
+import { STATUS_TOPIC } from '../../src/contracts/connect-state.ts';
 import { SINK, SOURCE, start, TOLERANT } from './scene.ts';
 
 const upTo = (count: number) => Array.from({ length: count }, (_, at) => at);
@@ -34,6 +35,32 @@ it('a warning stands in the status until it is cleared, is logged once, and has 
   isWorried = false;
   await cluster.until(async () => expect(await task('in')).not.toHaveProperty('warnings'));
   expect(logged.slice(23)).toEqual(['[hidden] expires.']);
+});
+
+it("an earlier release's warnings end with the upgrade, because their causes may be gone", async () => {
+  let isFirstRun = true;
+  const once = defineSource({
+    name: 'once',
+    doc: 'Warns in its first run.',
+    config: {},
+    async *read({ warn, sleep }) {
+      if (isFirstRun) warn('trap', 'Mind the trap.');
+      isFirstRun = false;
+      for (; ; await sleep(100)) yield { records: [] };
+    },
+  });
+  const { cluster, connect, client, task, setState } = await start({ plugins: [once] });
+  await connect.create('in', { 'connector.class': 'once' });
+  await cluster.until(async () => expect(await task('in')).toMatchObject({ warnings: ['Mind the trap.'] }));
+  await setState('in', 'PAUSED');
+  await cluster.until(async () => expect(await task('in')).toMatchObject({ state: 'PAUSED' }));
+  const { key, value } = (await cluster.records(STATUS_TOPIC)).findLast((record) => record.key?.startsWith('["warnings"'))!;
+  await client.producer().send(STATUS_TOPIC, { key, value: JSON.stringify({ ...JSON.parse(value), edition: undefined }) });
+  await cluster.clock.advance('5s');
+  await setState('in', 'RUNNING');
+  await cluster.clock.advance('10s');
+  expect(await task('in')).toMatchObject({ state: 'RUNNING' });
+  expect(await task('in')).not.toHaveProperty('warnings');
 });
 
 it('a sink says how many records were deleted before it read them, also on its next worker, until it is stopped', async () => {

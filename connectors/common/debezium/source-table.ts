@@ -23,6 +23,8 @@ export interface ColumnCheck {
   readonly type: ComparedType;
   /** Converts the result. Default: its text is the value. */
   readonly parse?: ((text: string) => NonNullable<Value>) | undefined;
+  /** Takes from a record's value what the result has, such as the coordinates of a shape. Default: the value is compared as it is. */
+  readonly extract?: ((value: NonNullable<Value>) => Value) | undefined;
 }
 
 /** A column of a table. */
@@ -68,7 +70,7 @@ export function planChecks(config: RecordConfig, { keySchema, valueSchema }: Rec
       const schema = struct?.fields?.find((field) => field.name === name)?.schema;
       if (schema === undefined) return [];
       const check = column.checkOf(schema);
-      return { name, at: placeOf((check ?? column).selection), parse: check?.parse, isSame: check && createValueCheck(check.type, schema) };
+      return { name, at: placeOf((check ?? column).selection), parse: check?.parse, isSame: check && comparerOf(check, schema) };
     });
     return (values: Record<string, Value>, row: TextRow) => {
       for (const { name, at, parse, isSame } of fields) {
@@ -87,6 +89,12 @@ export function planChecks(config: RecordConfig, { keySchema, valueSchema }: Rec
     return record;
   };
   return { selections, restore };
+}
+
+function comparerOf({ type, extract }: ColumnCheck, schema: Schema): (value: NonNullable<Value>, own: NonNullable<Value>) => boolean {
+  if (extract === undefined) return createValueCheck(type, schema);
+  const isSame = createValueCheck(type, undefined);
+  return (value, own) => isSame(extract(value), own);
 }
 
 /** Fills the required fields of a made-up row's record, because transforms and sinks refuse a null there. */

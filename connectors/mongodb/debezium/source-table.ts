@@ -24,12 +24,14 @@ export async function openTable(context: SourceTableContext<Config>, given: stri
   const { schema: db, name: coll } = splitNamespace(namespace);
   const records = new DocumentRecords(library, context, watch, storedTopicNames(context));
   const hasFieldRules = config['field.exclude.list'].length > 0 || config['field.renames'].length > 0;
+  const withoutRules = { ...context, config: { ...config, 'field.exclude.list': [], 'field.renames': [] } };
+  const wholeRecords = new DocumentRecords(library, withoutRules, watch, storedTopicNames(context));
   const ns = new Map(Object.entries({ db, coll }));
 
-  const recordsOf = (documents: readonly DocumentFields[]): SourceRecord[] => {
+  const recordsOf = (documents: readonly DocumentFields[], maker = records): SourceRecord[] => {
     const eventOf = (document: DocumentFields): DocumentFields =>
       new Map(Object.entries({ operationType: 'insert', ns, documentKey: document, fullDocument: document }));
-    return records.reads(documents.map(eventOf), 0n, false);
+    return maker.reads(documents.map(eventOf), 0n, false);
   };
 
   /** Reads by the index of `_id`, in which a document never moves. So one that changes meanwhile is still read exactly once. */
@@ -38,8 +40,14 @@ export async function openTable(context: SourceTableContext<Config>, given: stri
     const cursor = client.db(db).collection(coll).find({}, options).sort({ _id: 1 });
     while (await connection.answer(cursor.hasNext())) {
       const raw = cursor.readBufferedDocuments() as unknown as Buffer[];
-      const read = recordsOf(raw.map((bytes) => decode(library, bytes)));
-      yield hasFieldRules ? read : read.map((record, at) => withStoredDocument(library, record, raw[at] as Buffer));
+      const documents = raw.map((bytes) => decode(library, bytes));
+      const whole = recordsOf(documents, wholeRecords);
+      const wanted = hasFieldRules ? recordsOf(documents) : whole;
+      // The whole document is checked. Its fields are excluded and renamed only if the connector reads it rightly.
+      yield whole.map((record, at) => {
+        const checked = withStoredDocument(library, record, raw[at] as Buffer);
+        return checked === record ? (wanted[at] as SourceRecord) : checked;
+      });
     }
   }
 

@@ -40,8 +40,16 @@ export interface Status extends Partial<Omit<JobReport, 'topics' | 'warningsById
 /** A job's warnings, stored apart from its status so that they survive a pause or a move to another worker. */
 interface KeptWarnings extends Pick<Run, 'epoch' | 'restarts'> {
   readonly version: 1;
+  /** The {@link WARNINGS_EDITION} of the worker that stored them. The first edition lacks it. */
+  readonly edition?: number;
   readonly warningsById: WarningsById;
 }
+
+/**
+ * Raise it in a release that removes the causes of warnings, because nothing else would end those. A job then starts without the earlier
+ * warnings, as after a user's restart, and repeats the ones that still hold. Losses and stale tables are stored apart, and stay.
+ */
+const WARNINGS_EDITION = 2;
 
 /** How often changed counts are written. A changed state is written at once. */
 const REFRESH_MS = 2_000;
@@ -88,15 +96,15 @@ export class StatusLog extends CompactedLog<Status> {
     if (status !== undefined && (this.entries.get(key)?.worker ?? status.worker) === status.worker) void this.#write(key, undefined);
   }
 
-  /** Returns the job's stored warnings, unless a user's restart or a new configuration has ended them. */
+  /** Returns the job's stored warnings, unless a user's restart, a new configuration or an upgrade has ended them. */
   keptWarnings(connector: string, task: number | undefined, { epoch, restarts }: Run): WarningsById {
     const kept = this.entries.get(warningsKey(connector, task)) as KeptWarnings | undefined;
-    return kept?.epoch === epoch && kept.restarts === restarts ? kept.warningsById : [];
+    return kept?.epoch === epoch && kept.restarts === restarts && kept.edition === WARNINGS_EDITION ? kept.warningsById : [];
   }
 
   keepWarnings(connector: string, task: number | undefined, { epoch, restarts }: Run, warningsById: WarningsById | undefined): void {
     const key = warningsKey(connector, task);
-    const kept: KeptWarnings | undefined = warningsById && { version: 1, epoch, restarts, warningsById };
+    const kept: KeptWarnings | undefined = warningsById && { version: 1, edition: WARNINGS_EDITION, epoch, restarts, warningsById };
     if (JSON.stringify(kept) !== JSON.stringify(this.entries.get(key))) void this.#write(key, kept);
   }
 

@@ -68,7 +68,7 @@ export function createMeaningReader(type: ComparedType, schema: Schema | undefin
  * Whether a record's value says the same as the database's own form of it, which is usually text. A source uses it in `SourceTable.scan`,
  * to notice the values that its records alter. The returned function takes values with the schema `schema`.
  */
-export function createValueCheck(type: ComparedType, schema: Schema): (value: Value, own: NonNullable<Value>) => boolean {
+export function createValueCheck(type: ComparedType, schema: Schema | undefined): (value: Value, own: NonNullable<Value>) => boolean {
   const readValue = createMeaningReader(type, schema, false);
   const readOwn = createMeaningReader(type, undefined, true);
   return (value, own) => {

@@ -1,11 +1,12 @@
 /** Records in a plan by which revision of the evaluation rules it runs, so that an upgrade does not change what it computes. */
 
 import { layoutOf } from '../catalog/source.ts';
-import type { Checked } from '../expressions/checked.ts';
+import type { Checked, CheckedCall } from '../expressions/checked.ts';
 import { mayLackBytes } from '../formats/absent-bytes.ts';
 import type { ScalarType } from '../types.ts';
+import type { ViewAggregate, AggregateStep as ViewAggregateStep } from '../views/plan/steps.ts';
 import { objectsIn } from './objects-in.ts';
-import { PLAN_VERSION, type Plan, type Step, sourcesOf } from './steps.ts';
+import { type AggregateStep, PLAN_VERSION, type Plan, type Step, sourcesOf } from './steps.ts';
 
 /** Matches the overloads whose results depend on `Plan.rules`, written as the function's name followed by the signature. */
 const REVISED_CALL = /^(?:(?:EXTRACTJSONFIELD|JSON_RECORDS|PARSE_DATE)\(|REDUCE\(MAP)/;
@@ -33,6 +34,21 @@ export function withStoredRules(plan: Plan): Plan {
   if (marks.size === 0) return plan;
   return JSON.parse(JSON.stringify(plan), (_, part) => (marks.has(part?.kind) ? { ...part, ...marks.get(part.kind) } : part));
 }
+
+/** Whether a stored plan keeps -0 and 0 apart in the keys of a GROUP BY or in a DISTINCT, where PostgreSQL's rules merge them. */
+export function splitsZeros({ mergesZeros, root, view }: Plan): boolean {
+  if (mergesZeros) return false;
+  const compared = (objectsIn([root, view]) as ComparingPart[]).flatMap((part) => {
+    if (part.kind === 'aggregate') return (part.exchange ?? part).keys ?? [];
+    return part.isDistinct || part.clauses?.isDistinct ? ((part.call ?? part).args ?? []) : [];
+  });
+  const types = objectsIn(compared.map(({ type }) => type)) as Partial<ScalarType>[];
+  return types.some(({ kind }) => kind === 'DOUBLE');
+}
+
+/** The fields that the aggregating steps and the aggregate calls of queries and views have between them. */
+type ComparingPart = Partial<ViewAggregate & Pick<ViewAggregateStep, 'kind' | 'exchange'> & Pick<AggregateStep, 'keys'>> &
+  Partial<Pick<CheckedCall, 'args' | 'clauses'>>;
 
 function hasJavaKeyOrder({ jsonKeyOrder, root }: Plan): boolean {
   return jsonKeyOrder === undefined && hasJson(root);

@@ -3,6 +3,7 @@ import type { PersistentQuery } from '../catalog/catalog.ts';
 import { firstColumnOf } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { type Plan, type SourceStep, stepsOf } from '../plan/steps.ts';
+import { splitsZeros } from '../plan/versions.ts';
 import { parseStatement } from '../syntax/parser.ts';
 import type { Statement, StatementOf } from '../syntax/tree.ts';
 import type { Column } from '../types.ts';
@@ -45,7 +46,7 @@ function textOf({ query, properties }: Definition): string {
 
 /** Whether two plans of one SELECT read their inputs in the same way, and give the same columns. */
 export function isSameReading(one: Plan, other: Plan): boolean {
-  return readingOf(one) === readingOf(other);
+  return readingOf(one) === readingOf(other) && splitsZeros(one) === splitsZeros(other);
 }
 
 function readingOf({ root, sink }: Plan): string {

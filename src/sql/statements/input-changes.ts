@@ -1,4 +1,4 @@
-/** Finds the ways in which a query's inputs have changed since it was planned. */
+/** Finds the ways in which a query's inputs have changed since it was planned, or would now be read differently. */
 import type { PersistentQuery } from '../catalog/catalog.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
 import { traitsOf } from '../formats/check.ts';
@@ -6,10 +6,12 @@ import { NO_USAGE } from '../formats/json-columns.ts';
 import { mayUse } from '../formats/layout.ts';
 import { GuessedTopic } from '../guess/topic.ts';
 import type { Plan, SourceStep } from '../plan/steps.ts';
+import { splitsZeros } from '../plan/versions.ts';
 import { nameText } from '../syntax/names.ts';
 import type { StatementContext } from './context.ts';
 import { columnTextOf, neededColumnsOf, sourceStepsOf } from './definitions.ts';
 import { findComparisonFlaw, findEventsFlaw, findTypeFlaw, type InputFlaw, mayMeanRows } from './input-flaws.ts';
+import { namedDialect } from './settings.ts';
 import { findMisfit, keepsKey } from './view-rules.ts';
 
 /** A change of an input, after which the query's statement may give another plan. */
@@ -20,9 +22,11 @@ export interface InputChange {
 }
 
 const HARMLESS: InputChange = { problem: undefined };
+const TWO_ZEROS: InputChange = { problem: undefined, flaw: { kind: 'type', text: 'It counts -0 and 0 as two values.' } };
 
 export async function findInputChanges({ plan, target }: PersistentQuery, context: StatementContext): Promise<InputChange[]> {
   const changes: (InputChange | undefined)[] = [];
+  if (namedDialect(plan.settings) !== 'ksqldb' && splitsZeros(plan)) changes.push(TWO_ZEROS);
   for (const step of sourceStepsOf(plan.root))
     changes.push(step.source.isView ? findViewChange(step, plan, target, context) : await findTopicChange(step, plan, context));
   return changes.filter((change) => change !== undefined);

@@ -238,6 +238,31 @@ describe('values', () => {
     expect([report.outcome, linesOf(report)]).toEqual(['incomplete', [expect.stringContaining('The column part was not compared')]]);
   });
 
+  it.for(['bytes', 'hex', 'base64-url-safe'])(
+    'such as shapes, vectors and bytes in the mode %s are computed by their databases',
+    async (mode) => {
+      const { mysql, postgresql, configure, verify } = systems();
+      const id = mode.replaceAll('-', '_');
+      const { name } =
+        await mysql.newDatabase(`CREATE TABLE t (id int PRIMARY KEY, place point, road linestring, near vector(2), bytes blob);
+      INSERT INTO t (id) VALUES (1); INSERT INTO t VALUES (2, ST_GeomFromText('POINT(50.1 1e-7)', 4326), ST_GeomFromText('LINESTRING(0 0, 1 2)'),
+        STRING_TO_VECTOR('[0.1234567, -2]'), REPEAT(x'fbff00', 40))`);
+      await postgresql.query(`CREATE TABLE ${id} (id int PRIMARY KEY, p point, c circle, l line, s lseg, h path, g polygon, b box, ps point[], bytes bytea);
+      INSERT INTO ${id} (id) VALUES (1); INSERT INTO ${id} VALUES (2, '(0.1,-2e300)', '<(1,2),3>', '{1,2,3}', '(1,2),(3,4)', '((1,2),(3,4))',
+        '(1,2),(3,4),(5,7)', '(1,2),(3,4)', '{"(1,2)",NULL}', decode(repeat('fbff00', 40), 'hex'))`);
+      const sources = [
+        [`my_${id}`, `${name}.t`, mysqlSource(`my_${id}`, name)],
+        [`pg_${id}`, `public.${id}`, postgresqlSource(`pg_${id}`, `public.${id}`)],
+      ] as const;
+      for (const [source, table, config] of sources) {
+        await configure(source, { ...config, 'binary.handling.mode': mode });
+        await configure(`${source}-lake`, icebergSink(`${source}.${table}`, `lake.${source}`));
+        const report = await verify(source, table, `${source}-lake`);
+        expect([source, report.outcome, report.copy_rows, linesOf(report)]).toEqual([source, 'equal', 2, []]);
+      }
+    },
+  );
+
   it('that a connector or a converter alters are differences', async () => {
     const { mysql, configure, verify } = systems();
     const { name } = await mysql.newDatabase(`CREATE TABLE t (id int PRIMARY KEY, big bigint unsigned, exact decimal(30, 2), d date,

@@ -81,6 +81,34 @@ it("a view that reads an envelope's decimals as base64 rebuilds itself, and a st
     ORDERS,
   ));
 
+it('a stored view that keeps -0 apart from 0 rebuilds itself, and a table gets the script that does', () =>
+  withWorkers(
+    1,
+    async (workers, cluster) => {
+      const producer = (await cluster.client()).producer();
+      for (const value of ['{"x":-0.0,"n":1}', '{"x":0.0,"n":1}', '{"x":0.5,"n":1}']) await producer.send('orders', { value });
+      // The mock stores plans as earlier releases did.
+      const { stringify } = JSON;
+      const mock = vi.spyOn(JSON, 'stringify').mockImplementation((...args) => stringify(...args)?.replace(',"mergesZeros":true', ''));
+      await workers.run(`
+        CREATE STREAM s (x DOUBLE, n INT) WITH (KAFKA_TOPIC = 'orders', VALUE_FORMAT = 'JSON');
+        CREATE MATERIALIZED VIEW kinds AS SELECT count(DISTINCT x) FROM s;
+        CREATE TABLE counts AS SELECT x, count(*) AS n FROM s GROUP BY x;
+        CREATE TABLE sums AS SELECT n, sum(x) FROM s GROUP BY n;`);
+      workers.kill(1);
+      mock.mockRestore();
+      await cluster.until(() => workers.start(1), '3m');
+      await sleep(30_000);
+      expect(await workers.rows('SELECT * FROM kinds;')).toEqual([[2]]);
+      const advice = await adviceIn(cluster);
+      expect(advice).toMatchObject([{ cause: 'It counts -0 and 0 as two values.', script: expect.stringContaining('DROP TABLE COUNTS') }]);
+      await workers.run(advice[0].script);
+      await sleep(10_000);
+      expect(await workers.rows('SELECT n FROM counts WHERE x = 0;')).toEqual([[2]]);
+    },
+    ORDERS,
+  ));
+
 it('a table that counts change events gets the steps that make it count rows', () =>
   withWorkers(
     1,

@@ -142,6 +142,19 @@ describe.each(KINDS)('with %s', (kind) => {
     await stale({ t: /was logged/ });
   });
 
+  it("stops at a statement whose trigger may have changed a captured table, but not at pt-table-checksum's", async () => {
+    const tables = `${TABLE}; CREATE TABLE log (id int); CREATE TRIGGER pass AFTER INSERT ON log FOR EACH ROW INSERT INTO t (id) VALUES (NEW.id)`;
+    const { sql, start, failure, changes, database } = await setUp(server(), tables);
+    await start({ 'table.include.list': `${database}.t` });
+    const session = await server().connect(database);
+    await session.query(`CREATE DATABASE IF NOT EXISTS percona; CREATE TABLE IF NOT EXISTS percona.checksums (n int);
+      SET binlog_format = STATEMENT; INSERT INTO percona.checksums VALUES (1)`);
+    await sql('INSERT INTO t (id) VALUES (1)');
+    expect(brief(await changes('t', 1))).toEqual(['c:1']);
+    await session.query('INSERT INTO log VALUES (2)');
+    expect(await failure()).toMatch(/logged as a statement.*triggers/);
+  });
+
   it('gives a record for a TRUNCATE if asked, and otherwise tells of it, as of a dropped partition', async () => {
     const parts =
       'CREATE TABLE p (id int) PARTITION BY RANGE (id) (PARTITION a VALUES LESS THAN (9), PARTITION b VALUES LESS THAN MAXVALUE)';
