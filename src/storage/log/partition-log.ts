@@ -1,9 +1,9 @@
 /**
  * One replica's log of committed entries. New entries wait in memory until a large run is written to the last segment. They are synced
- * every 8 MiB that the page cache takes, when their write-ahead log file is about to be recycled, at a roll, and on flush. Until then the write-ahead log holds them.
- * Recovery therefore trusts segments exactly up to the index that the write-ahead log records as synced, and rewrites later entries from
- * the write-ahead log. On a broker with many logs, a small tail may be held in memory for minutes (held-tails.ts),
- * or wait in a shared file (shared-runs.ts).
+ * every 8 MiB that the page cache takes, when their write-ahead log file is about to be recycled, at a roll, and on flush. Until then the
+ * write-ahead log holds them. Recovery therefore trusts segments exactly up to the index that the write-ahead log records as synced, and
+ * rewrites later entries from the write-ahead log. On a broker with many logs, a small tail may be held in memory for minutes
+ * (held-tails.ts), or wait in a shared file (shared-runs.ts).
  */
 import { assert, must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';

@@ -16,8 +16,8 @@ const WRITE_AT_BYTES = 2 << 20;
 /** With this many pending bytes over all logs, all of them are written or held immediately. */
 const WRITE_ALL_AT_BYTES = 32 << 20;
 /**
- * A log with this many unsynced bytes in the page cache is synced, long before the write-ahead log requires it. Otherwise the kernel would write them out in
- * bursts of hundreds of MB, and each burst would stall the syncs of the write-ahead log.
+ * A log with this many unsynced bytes in the page cache is synced, long before the write-ahead log requires it. Otherwise the kernel would
+ * write them out in bursts of hundreds of MB, and each burst would stall the syncs of the write-ahead log.
  */
 export const SYNC_AT_BYTES = 8 << 20;
 /** How long segments below the start of a log may stay. */
