@@ -3,12 +3,12 @@
  * not exist, so the restore must accept an incomplete backup, and audits are off.
  */
 import type { ClusterId } from '../../src/base/ids.ts';
-import { encodeHistory, encodeRoot, type PartitionEntry } from '../../src/broker/remote/backup/format.ts';
-import { openBackup } from '../../src/broker/remote/backup/stored-backup.ts';
-import { Bucket } from '../../src/broker/remote/bucket.ts';
-import { backupKey, logObjectName, newBackupId, packKey, partitionFolder } from '../../src/broker/remote/keys.ts';
-import { decodeManifest, encodeManifest, type ManifestRow } from '../../src/broker/remote/manifest.ts';
-import { spillIntoPages } from '../../src/broker/remote/row-tree.ts';
+import { Bucket } from '../../src/bucket/bucket.ts';
+import { backupKey, logObjectName, newBackupId, packKey, partitionFolder } from '../../src/bucket/keys.ts';
+import { decodeManifest, encodeManifest, type ManifestRow } from '../../src/bucket/manifest.ts';
+import { spillIntoPages } from '../../src/bucket/row-tree.ts';
+import { encodeHistory, encodeRoot, type PartitionEntry } from '../../src/features/backups/backup/format.ts';
+import { openBackup } from '../../src/features/backups/backup/stored-backup.ts';
 import { crc32 } from '../../src/platform/crc32.ts';
 import { nodeEnvironment } from '../../src/platform/environment.ts';
 import { remotePlatform } from '../../src/platform/object-store/remote-platform.ts';

@@ -4,10 +4,10 @@
  */
 import { FlotillaError } from '../base/errors.ts';
 import { quoted } from '../base/format-value.ts';
-import { adviceToGrant, grantAdvice } from '../base/grant-advice.ts';
 import { isWorkersOwn } from '../base/internal-topics.ts';
 import { principalOf } from '../base/principal-text.ts';
 import type { Acl, AclOperation, OwnerCheck, SchemaAdmin } from '../client/index.ts';
+import { adviceToGrant, grantAdvice } from '../contracts/grant-advice.ts';
 import { topicOfSubject } from '../schema/framing.ts';
 import { portableOwner } from '../security/owner.ts';
 import type { Access } from './compacted-log.ts';

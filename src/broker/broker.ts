@@ -4,9 +4,9 @@
  */
 
 import { abortable } from '../base/abort.ts';
-import type { BalancerReport } from '../base/balancer-status.ts';
 import { FlotillaError, messageOf, once } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
+import type { BalancerReport } from '../contracts/balancer-status.ts';
 import type { RegisteredProcess } from '../controller/formation.ts';
 import { cannotJoinError } from '../controller/migration.ts';
 import { isBelowFloor } from '../metadata/feature-levels.ts';

@@ -1,5 +1,10 @@
 /** `@flotilla/client`: the SDK's public exports. */
 
+export type { ConnectionHolder, ConnectionUsage } from '../base/connection-usage.ts';
+export type { LogFields } from '../base/environment.ts';
+export { type ErrorCode, FlotillaError } from '../base/errors.ts';
+export type { Status, StatusState } from '../base/status.ts';
+export type { BackupList, ListedBackup, RestorableTopic } from '../contracts/backup-list.ts';
 export type {
   BalancerMode,
   BalancerReport,
@@ -9,14 +14,7 @@ export type {
   BrokerCapacity,
   DiskUsage,
   SpaceNeed,
-} from '../base/balancer-status.ts';
-export type { ConnectionHolder, ConnectionUsage } from '../base/connection-usage.ts';
-export type { LogFields } from '../base/environment.ts';
-export { type ErrorCode, FlotillaError } from '../base/errors.ts';
-export type { MoveReason } from '../base/move-reasons.ts';
-export { type MissedTicks, SCHEDULE_HEADER, TICK_HEADER } from '../base/schedules.ts';
-export type { Status, StatusState } from '../base/status.ts';
-export type { BackupList, ListedBackup, RestorableTopic } from '../contracts/backup-list.ts';
+} from '../contracts/balancer-status.ts';
 export type {
   Component,
   ComponentFinding,
@@ -50,7 +48,9 @@ export type {
   RolledBackRange,
   SwitchReport,
 } from '../contracts/links.ts';
+export type { MoveReason } from '../contracts/move-reasons.ts';
 export type { RestoredTopic, RestoreReport, StaleRestoredPartition } from '../contracts/restore.ts';
+export { type MissedTicks, SCHEDULE_HEADER, TICK_HEADER } from '../contracts/schedules.ts';
 export type { LostRecords, OldStoreUse, PartitionTiers, StoreHealth, StoreReport, TierSizes } from '../contracts/tiers.ts';
 export { partitionForKey } from '../record/partitioner.ts';
 export type { BatchHeader, Compression, CompressionName, Record, RecordHeader } from '../record/types.ts';

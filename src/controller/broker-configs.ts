@@ -1,6 +1,7 @@
 /** Dynamic settings of brokers and of the cluster. Corresponds to Kafka's IncrementalAlterConfigs for brokers (KIP-226, KIP-339). */
-import { BALANCER_MODE } from '../base/balancer-status.ts';
+
 import { FlotillaError } from '../base/errors.ts';
+import { BALANCER_MODE } from '../contracts/balancer-status.ts';
 import type { MetadataImage } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
 import { checkBefore } from './topics.ts';

@@ -7,6 +7,7 @@ import { create } from '@bufbuild/protobuf';
 import type { Environment, Logger, Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type BrokerId, type ClusterId, type DirectoryId, type ReplicaId, topicIdFromBytes } from '../base/ids.ts';
+import { type Entry, EntryKind } from '../entry/entry.ts';
 import {
   type BrokerHeartbeatRequest,
   BrokerHeartbeatResponseSchema,
@@ -24,7 +25,6 @@ import { encodeImage } from '../metadata/checkpoint.ts';
 import { ALL_ROLES, type MetadataView } from '../metadata/image.ts';
 import { metadataMachine } from '../metadata/machine.ts';
 import { metadataCodec } from '../metadata/records.ts';
-import { type Entry, EntryKind } from '../raft/core/entry.ts';
 import { type RpcService, type RpcStream, type StreamReceiver, streamHandler, unaryHandler } from '../rpc/types.ts';
 import { encodeRecords } from '../rsm/codec.ts';
 import { entryRecords } from '../rsm/runtime.ts';

@@ -3,12 +3,12 @@
  * as the time of each broker's last heartbeat, are soft state that each new leader rebuilds.
  */
 import { must } from '../base/assert.ts';
-import type { BalancerReport } from '../base/balancer-status.ts';
 import { runInSlices, type Sliced } from '../base/effort.ts';
 import { type Environment, type Logger, randomBelow, type StateStore, type Timer } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type BrokerId, type ClusterId, randomUuid, type TopicId } from '../base/ids.ts';
 import { pause } from '../base/pause.ts';
+import type { BalancerReport } from '../contracts/balancer-status.ts';
 import { FEATURE_LEVEL, isBelowFloor } from '../metadata/feature-levels.ts';
 import type { BrokerRegistration, MetadataDelta, MetadataImage, TopicImage } from '../metadata/image.ts';
 import { metadataMachine } from '../metadata/machine.ts';

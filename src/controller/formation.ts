@@ -24,7 +24,7 @@ import type { Environment, Logger } from '../base/environment.ts';
 import { FlotillaError, messageOf } from '../base/errors.ts';
 import { type BrokerId, type ClusterId, type DirectoryId, type ReplicaId, randomUuid } from '../base/ids.ts';
 import { pause } from '../base/pause.ts';
-import type { Member } from '../raft/core/types.ts';
+import type { Member } from '../entry/types.ts';
 
 /** What a directory knows once it belongs to a cluster. */
 export interface FormedCluster {

@@ -2,11 +2,12 @@
  * Migrates the metadata that an older release has left, before a new controller decides anything else (ADR 60). The migration raises the
  * feature level to MIN_FEATURE_LEVEL, so that no other code needs to handle a lower one. It cannot be undone.
  */
-import { BALANCER_MODE } from '../base/balancer-status.ts';
+
 import { FlotillaError } from '../base/errors.ts';
 import { domainsOf, type FailureDomains } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
 import { TRANSACTIONS_TOPIC } from '../base/internal-topics.ts';
+import { BALANCER_MODE } from '../contracts/balancer-status.ts';
 import { FEATURE_LEVEL, isBelowFloor, MIN_FEATURE_LEVEL, SAFE_DEFAULTS_LEVEL } from '../metadata/feature-levels.ts';
 import { domainsIn, type MetadataImage } from '../metadata/image.ts';
 import type { PinPartitionsRecord } from '../metadata/placements.ts';

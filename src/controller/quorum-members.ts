@@ -11,11 +11,11 @@ import type { Environment, Logger, Timer } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { domainsOf, mayHold } from '../base/failure-domains.ts';
 import type { BrokerId } from '../base/ids.ts';
+import { membersOf } from '../entry/configuration.ts';
+import type { Configuration } from '../entry/types.ts';
 import { type ControllersImage, domainsIn, type MetadataImage, type ReplicaAssignment } from '../metadata/image.ts';
 import type { MetadataRecord } from '../metadata/records.ts';
-import { membersOf } from '../raft/core/configuration.ts';
 import { isJoint, nextMembers } from '../raft/core/membership.ts';
-import type { Configuration } from '../raft/core/types.ts';
 import type { Replica } from '../raft/types.ts';
 import { ReplicaIds } from './reassignment.ts';
 

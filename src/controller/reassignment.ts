@@ -14,7 +14,7 @@
 import { FlotillaError } from '../base/errors.ts';
 import { many } from '../base/format-value.ts';
 import type { BrokerId, ReplicaId } from '../base/ids.ts';
-import { isBackgroundMove } from '../base/move-reasons.ts';
+import { isBackgroundMove } from '../contracts/move-reasons.ts';
 import { type MetadataImage, namedReplicas, type PartitionImage, type ReplicaAssignment, type TopicImage } from '../metadata/image.ts';
 import { leavingOf } from '../metadata/partition-replicas.ts';
 import type { MetadataRecord, SetTargetRecord } from '../metadata/records.ts';

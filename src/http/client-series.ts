@@ -1,7 +1,7 @@
-/** The part of /metrics that Kafka's clients have pushed. Its names are already valid (src/broker/metrics/clients/series.ts). */
+/** The part of /metrics that Kafka's clients have pushed. Its names are already valid (src/broker/telemetry/series.ts). */
 import { setImmediate } from 'node:timers/promises';
-import type { ClientSeries } from '../broker/metrics/clients/client-metrics.ts';
-import type { Series } from '../broker/metrics/clients/series.ts';
+import type { ClientSeries } from '../broker/telemetry/client-metrics.ts';
+import type { Series } from '../broker/telemetry/series.ts';
 
 /** How many series to write before yielding to the event loop, which prom-client could not do. This many take a few milliseconds. */
 const SERIES_PER_TURN = 1_000;

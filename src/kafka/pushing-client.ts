@@ -1,7 +1,7 @@
 /** Shared by the two APIs through which clients push their metrics (KIP-714). */
 import { Buffer } from 'node:buffer';
-import type { PushingClient } from '../broker/metrics/clients/client-metrics.ts';
-import { MAX_TRAIT_LENGTH } from '../broker/metrics/clients/subscriptions.ts';
+import type { PushingClient } from '../broker/telemetry/client-metrics.ts';
+import { MAX_TRAIT_LENGTH } from '../broker/telemetry/subscriptions.ts';
 import type { KafkaCall } from './api.ts';
 
 /** Describes the client that calls. `instanceId` has 32 hex digits, and is converted to base64url, the form that Java prints. */

@@ -5,7 +5,7 @@
 
 import { domainsOf, type FailureDomains } from '../base/failure-domains.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
-import type { MoveReason } from '../base/move-reasons.ts';
+import type { MoveReason } from '../contracts/move-reasons.ts';
 import type { MetricsSubscriptions } from './client-metrics.ts';
 import type { GroupConfigs } from './group-configs.ts';
 import type { LinkCuts } from './link-cuts.ts';

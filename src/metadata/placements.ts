@@ -11,7 +11,7 @@
  */
 import { must } from '../base/assert.ts';
 import type { TopicId } from '../base/ids.ts';
-import { type MoveReason, moveReasons } from '../base/move-reasons.ts';
+import { type MoveReason, moveReasons } from '../contracts/move-reasons.ts';
 import { type BodyCodecs, type ByteReader, type ByteWriter, MalformedRecordError } from '../rsm/codec.ts';
 import type { PartitionImage } from './image.ts';
 

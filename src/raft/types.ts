@@ -2,12 +2,13 @@
 
 import type { BrokerId, ClusterId, DirectoryId, GroupKey, ReplicaId } from '../base/ids.ts';
 import type { LatencyHistogram } from '../base/latency-histogram.ts';
+import type { Entry } from '../entry/entry.ts';
+import type { Configuration, Proposal } from '../entry/types.ts';
 import type { LogSettings, PartitionLog, SuccessorGroup } from '../storage/types.ts';
-import type { Entry } from './core/entry.ts';
 import type { Members } from './core/membership.ts';
 import type { ProgressState } from './core/progress.ts';
 import type { RaftCore } from './core/raft.ts';
-import type { Configuration, Proposal, RaftOptions, Role } from './core/types.ts';
+import type { RaftOptions, Role } from './core/types.ts';
 
 /** The user of a replica: a partition or a replicated state machine. All calls are synchronous and in log order. */
 export interface ReplicaOwner {

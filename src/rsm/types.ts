@@ -2,8 +2,8 @@
 import type { Sliced } from '../base/effort.ts';
 import type { Environment, Logger, StateStore } from '../base/environment.ts';
 import type { ErrorCode } from '../base/errors.ts';
-import type { Entry } from '../raft/core/entry.ts';
-import type { Configuration } from '../raft/core/types.ts';
+import type { Entry } from '../entry/entry.ts';
+import type { Configuration } from '../entry/types.ts';
 import type { Replica } from '../raft/types.ts';
 import type { RecordCodec } from './codec.ts';
 

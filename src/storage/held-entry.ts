@@ -1,6 +1,6 @@
 import { readUint32, readUint64 } from '../base/big-endian.ts';
-import { ENTRY_HEADER_BYTES, type Entry, type EntryKind } from '../raft/core/entry.ts';
-import { decodeEntry } from '../raft/core/entry-codec.ts';
+import { decodeEntry } from '../entry/codec.ts';
+import { ENTRY_HEADER_BYTES, type Entry, type EntryKind } from '../entry/entry.ts';
 
 /**
  * A compact copy of a Raft entry that waits in memory before it is written to a segment (log/held-tails.ts). It reads its fields from a

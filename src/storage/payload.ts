@@ -1,7 +1,7 @@
 /** Inspects entry payloads. The entry's record count distinguishes a record batch (RecordBatch v2) from a command. */
 import { readInt64, readUint32 } from '../base/big-endian.ts';
-import type { Entry } from '../raft/core/entry.ts';
-import { EntryKind } from '../raft/core/entry.ts';
+import type { Entry } from '../entry/entry.ts';
+import { EntryKind } from '../entry/entry.ts';
 import { BATCH_CRC_START, BATCH_HEADER_BYTES, BATCH_OVERHEAD_BYTES, BatchField, storedCrc } from '../record/batch.ts';
 import type { Crc32c } from '../record/types.ts';
 import type { Crc32 } from './wal/frame.ts';

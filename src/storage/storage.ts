@@ -21,11 +21,11 @@ import {
   partitionKeyOf,
   type ReplicaId,
 } from '../base/ids.ts';
-import { continuesChain } from '../raft/core/append-check.ts';
-import { proposalOf } from '../raft/core/configuration.ts';
-import type { Entry } from '../raft/core/entry.ts';
-import { entryOf } from '../raft/core/entry-codec.ts';
-import type { LogPosition } from '../raft/core/types.ts';
+import { continuesChain } from '../entry/append-check.ts';
+import { entryOf } from '../entry/codec.ts';
+import { proposalOf } from '../entry/configuration.ts';
+import type { Entry } from '../entry/entry.ts';
+import type { LogPosition } from '../entry/types.ts';
 import { directoryNameOf, GroupDirectories } from './directory/groups.ts';
 import { type DirectoryContext, type DirectoryIdentity, markSharedTails, nextIncarnation } from './directory/identity.ts';
 import { Quarantine } from './directory/quarantine.ts';

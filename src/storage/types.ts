@@ -5,8 +5,8 @@
 
 import type { DirectoryId, GroupKey, ReplicaId } from '../base/ids.ts';
 import type { LatencyHistogram } from '../base/latency-histogram.ts';
-import type { Entry } from '../raft/core/entry.ts';
-import type { Configuration, HardState, InitialLog, LogPosition } from '../raft/core/types.ts';
+import type { Entry } from '../entry/entry.ts';
+import type { Configuration, HardState, InitialLog, LogPosition } from '../entry/types.ts';
 import type { Damage } from './inspection/log.ts';
 import type { AppendMark } from './log/append-times.ts';
 import type { RemoteTier } from './log/remote-tier.ts';

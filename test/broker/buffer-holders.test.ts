@@ -7,9 +7,9 @@ import type { TopicSubjects } from '../../src/broker/coordinators/schemas/topic-
 import { Appends } from '../../src/broker/operations/produce/append.ts';
 import { HotKeys } from '../../src/broker/partition/hot-keys.ts';
 import { produceHandler } from '../../src/broker/rpc/produce-stream.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
 import { type ProduceRequest, ProduceRequestSchema } from '../../src/gen/flotilla/v1/data_pb.ts';
 import { crc32c } from '../../src/platform/crc32c.ts';
-import { EntryKind } from '../../src/raft/core/entry.ts';
 import { CompressionTable } from '../../src/record/compression.ts';
 import type { StreamReceiver } from '../../src/rpc/types.ts';
 import { ANONYMOUS } from '../../src/security/principal.ts';

@@ -3,7 +3,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { must } from '../../src/base/assert.ts';
 import type { Partition } from '../../src/broker/partition/partition.ts';
 import { Partitions } from '../../src/broker/partition/partitions.ts';
-import { EntryKind } from '../../src/raft/core/entry.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
 import { readBatchHeader, splitBatches, storedCrc } from '../../src/record/batch.ts';
 import { anyStep, readCommitted, type Seen, type Step, TransactionalLog, tableOf } from '../record/transactional-log.ts';
 import { SimWorld } from './sim-world.ts';

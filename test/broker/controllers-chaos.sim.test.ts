@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { membersOf } from '../../src/entry/configuration.ts';
 import { encodeImage } from '../../src/metadata/checkpoint.ts';
-import { membersOf } from '../../src/raft/core/configuration.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
 import { seeds } from '../seeds.ts';
 import { further, variants } from '../variants.ts';

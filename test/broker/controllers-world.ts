@@ -4,8 +4,8 @@ import { silentLogger } from '../../src/base/environment.ts';
 import { METADATA_GROUP } from '../../src/base/ids.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import { StoppedController, type Survivor } from '../../src/broker/membership/quorum-recovery.ts';
+import type { Configuration } from '../../src/entry/types.ts';
 import { crc32c } from '../../src/platform/crc32c.ts';
-import type { Configuration } from '../../src/raft/core/types.ts';
 import type { Replica } from '../../src/raft/types.ts';
 import { SimWorld } from './sim-world.ts';
 

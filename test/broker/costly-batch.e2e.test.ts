@@ -2,7 +2,7 @@
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { decodeGroupKey } from '../../src/base/ids.ts';
-import { EntryKind } from '../../src/raft/core/entry.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
 import { readBatchHeader, stampBatch, storedCrc } from '../../src/record/batch.ts';
 import { type RecordsRig, startRecordsRig } from '../http/api/records-rig.ts';
 import { batchWithHeaders } from '../record/costly-batches.ts';

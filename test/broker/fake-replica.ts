@@ -1,7 +1,7 @@
 import { FlotillaError } from '../../src/base/errors.ts';
 import { type BrokerId, type DirectoryId, encodeGroupKey, type ReplicaId, type TopicId } from '../../src/base/ids.ts';
-import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
-import type { Configuration, Proposal } from '../../src/raft/core/types.ts';
+import { type Entry, EntryKind } from '../../src/entry/entry.ts';
+import type { Configuration, Proposal } from '../../src/entry/types.ts';
 import type { Leadership, Replica, ReplicaOwner } from '../../src/raft/types.ts';
 import { readBatchHeader } from '../../src/record/batch.ts';
 import { scannedPartOf } from '../../src/record/marker.ts';

@@ -7,8 +7,6 @@ import { BrokerAuthorizer } from '../../src/broker/access/authorization/broker-a
 import { Logins } from '../../src/broker/access/logins/logins.ts';
 import { Quotas } from '../../src/broker/access/quotas/quotas.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
-import type { MirrorHost } from '../../src/broker/links/mirrors/host.ts';
-import { ClientMetrics } from '../../src/broker/metrics/clients/client-metrics.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
 import { ProduceLoad } from '../../src/broker/operations/fetch/catch-up-reads.ts';
 import { FetchLoad } from '../../src/broker/operations/fetch/fetch-load.ts';
@@ -20,7 +18,9 @@ import type { AssignedReplicas } from '../../src/broker/partition/assigned-repli
 import { HotKeys } from '../../src/broker/partition/hot-keys.ts';
 import type { Partition } from '../../src/broker/partition/partition.ts';
 import type { Partitions } from '../../src/broker/partition/partitions.ts';
+import { ClientMetrics } from '../../src/broker/telemetry/client-metrics.ts';
 import { SteadyClock } from '../../src/broker/time/steady-clock.ts';
+import type { MirrorHost } from '../../src/features/links/mirrors/host.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
 import { crc32c } from '../../src/platform/crc32c.ts';
 import { nodeCryptography } from '../../src/platform/cryptography.ts';

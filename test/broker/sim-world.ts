@@ -3,11 +3,11 @@ import { expect } from 'vitest';
 import { type ErrorCode, FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import type { Call } from '../../src/broker/operations/call.ts';
-import { loadCron } from '../../src/broker/queues/schedules/calendar.ts';
 import { Client } from '../../src/client/client.ts';
 import type { Consumer } from '../../src/client/consumer/consumer.ts';
 import type { ConsumerRecord } from '../../src/client/consumer/fetch-buffer.ts';
 import type { ConsumerOptions } from '../../src/client/consumer/options.ts';
+import { loadCron } from '../../src/features/schedules/calendar.ts';
 import {
   Data,
   type FetchRequest,

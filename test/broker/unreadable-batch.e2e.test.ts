@@ -1,7 +1,7 @@
 /** Every kind of reader meets a batch that an earlier release stored unchecked, between two sound records. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { decodeGroupKey } from '../../src/base/ids.ts';
-import { EntryKind } from '../../src/raft/core/entry.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
 import { stampBatch, storedCrc } from '../../src/record/batch.ts';
 import { openEvents, type RecordsRig, startRecordsRig } from '../http/api/records-rig.ts';
 import { run } from '../processes.ts';

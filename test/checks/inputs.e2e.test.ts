@@ -78,9 +78,9 @@ test.each([
 
 test.each([
   ['connectors/redis/sink.ts', ['long-redis', 'package'], ['long-mqtt', 'interop', 'seeds-broker']],
-  ['src/sql/plan/joins.ts', ['sim', 'sql', 'long-shop', 'package'], ['faults', 'jepsen-log', 'long-redis']],
+  ['src/sql/ksql/plan/joins.ts', ['sim', 'sql', 'long-shop', 'package'], ['faults', 'jepsen-log', 'long-redis']],
   ['src/console/main.ts', ['console', 'proxies', 'package'], ['sim', 'interop']],
-  ['src/raft/core/entry.ts', ['sim', 'seeds-raft', 'faults', 'jepsen-log', 'long-model', 'long-java'], ['proto']],
+  ['src/entry/entry.ts', ['sim', 'seeds-raft', 'faults', 'jepsen-log', 'long-model', 'long-java'], ['proto']],
   ['docs/connect/redis.md', ['long-redis'], ['long-mqtt', 'sim', 'package']],
   ['test/interop/java/Tour.java', ['interop', 'long-java'], ['sim', 'faults']],
   ['deploy/helm/flotilla/templates/deleted.md', ['deploy', 'long-kubernetes'], ['sim']],

@@ -4,6 +4,7 @@ import { silentLogger } from '../../src/base/environment.ts';
 import type { BrokerId, ClusterId } from '../../src/base/ids.ts';
 import { CHECKPOINT_LAG, FOLLOW_KEEPALIVE_MS } from '../../src/controller/controller-service.ts';
 import { FOLLOW_SILENCE_MS, MetadataFollower } from '../../src/controller/follow.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
 import {
   FollowMetadataRequestSchema,
   type FollowMetadataResponse,
@@ -13,7 +14,6 @@ import { encodeImage } from '../../src/metadata/checkpoint.ts';
 import { FEATURE_LEVEL } from '../../src/metadata/feature-levels.ts';
 import type { QuorumRecovery } from '../../src/metadata/image.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
-import { EntryKind } from '../../src/raft/core/entry.ts';
 import { encodeRecords } from '../../src/rsm/codec.ts';
 import { formed as formedLongAgo, topicRecord } from '../metadata/arbitrary.ts';
 import { settled } from '../rsm/fakes.ts';

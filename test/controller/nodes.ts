@@ -1,8 +1,9 @@
 /** Controllers that share one log. The test elects the leader and advances the clock. */
-import type { BalancerMode } from '../../src/base/balancer-status.ts';
+
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerId, ClusterId, DirectoryId, TopicId } from '../../src/base/ids.ts';
+import type { BalancerMode } from '../../src/contracts/balancer-status.ts';
 import { QuorumController } from '../../src/controller/controller.ts';
 import type { DirectoryIdentity } from '../../src/controller/formation.ts';
 import type { CreateTopic, Operation } from '../../src/controller/types.ts';

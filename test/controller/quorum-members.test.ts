@@ -10,12 +10,12 @@ import {
   type MetadataReplica,
   QuorumMembers,
 } from '../../src/controller/quorum-members.ts';
+import type { Configuration } from '../../src/entry/types.ts';
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
 import { type MetadataImage, namedControllers } from '../../src/metadata/image.ts';
 import { metadataMachine } from '../../src/metadata/machine.ts';
 import type { MetadataRecord } from '../../src/metadata/records.ts';
 import { enter, isJoint, leave, nextMembers } from '../../src/raft/core/membership.ts';
-import type { Configuration } from '../../src/raft/core/types.ts';
 import { brokerRecord, formed, replica, uuid } from '../metadata/arbitrary.ts';
 import { ManualEnvironment } from '../rsm/fakes.ts';
 import { refusalOf } from './quorum.ts';

@@ -15,6 +15,7 @@ import type {
   ReplicaReport,
 } from '../../src/controller/types.ts';
 import { configsFromWire, errorToWire, operationFromWire, optionalTopicIdFromBytes } from '../../src/controller/wire.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
 import {
   Admin,
   AllocateProducerIdResponseSchema,
@@ -26,7 +27,6 @@ import {
 } from '../../src/gen/flotilla/v1/admin_pb.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
-import { EntryKind } from '../../src/raft/core/entry.ts';
 import { unaryHandler } from '../../src/rpc/types.ts';
 import { encodeRecords } from '../../src/rsm/codec.ts';
 import { FakeGroup, ManualEnvironment } from '../rsm/fakes.ts';

@@ -10,7 +10,7 @@ import {
   encodeTable,
   type LogHistory,
   type PartitionEntry,
-} from '../../src/broker/remote/backup/format.ts';
+} from '../../src/features/backups/backup/format.ts';
 
 const topicId = '0123456789abcdef0123456789abcdef' as TopicId;
 const OLD = '0001700000000000-0123456789abcdef';

@@ -1,8 +1,8 @@
 /** Runs the current recovery on a data directory that a killed release left. This checks file names, and that the formats work together. */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import type { Entry } from '../../src/raft/core/entry.ts';
-import { EntryKind } from '../../src/raft/core/entry.ts';
+import type { Entry } from '../../src/entry/entry.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
 import { encodeLogStart } from '../../src/storage/log/start.ts';
 import { SimDisk } from '../../src/testing/world/disk.ts';
 import {

@@ -1,6 +1,6 @@
 /** Pinned partitions, the reasons for moves, and the level at which a cluster was formed, from feature level 17. */
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../../src/base/ids.ts';
-import { moveReasons } from '../../src/base/move-reasons.ts';
+import { moveReasons } from '../../src/contracts/move-reasons.ts';
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
 import { decodeImage, encodeImage } from '../../src/metadata/checkpoint.ts';
 import { type MetadataRecord, metadataCodec } from '../../src/metadata/records.ts';

@@ -1,15 +1,8 @@
 /** The remote tier: a manifest in an entry and in a snapshot, and the objects in the bucket. */
 import { concat } from '../../src/base/bytes.ts';
-import { ObjectWriter, openBlocks } from '../../src/broker/remote/blocks.ts';
-import {
-  decodeManifest,
-  decodePage,
-  encodeManifest,
-  encodePage,
-  type Manifest,
-  type ManifestRow,
-} from '../../src/broker/remote/manifest.ts';
-import { decodeSegmentIndex, writeSegment } from '../../src/broker/remote/segment.ts';
+import { ObjectWriter, openBlocks } from '../../src/bucket/blocks.ts';
+import { decodeManifest, decodePage, encodeManifest, encodePage, type Manifest, type ManifestRow } from '../../src/bucket/manifest.ts';
+import { decodeSegmentIndex, writeSegment } from '../../src/bucket/segment.ts';
 import { crc32 } from '../../src/platform/crc32.ts';
 import { decodeRemoteTier, encodeRemoteTier } from '../../src/storage/log/remote-tier.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/storage/snapshot/record.ts';

@@ -2,8 +2,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { parseAclFilters } from '../../src/broker/config/acl-filters.ts';
-import { planAcls } from '../../src/broker/links/operations/acl-plan.ts';
 import { MAX_TOTALS } from '../../src/controller/security.ts';
+import { planAcls } from '../../src/features/links/controller/acl-plan.ts';
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
 import type { MetadataImage } from '../../src/metadata/image.ts';
 import type { MetadataRecord } from '../../src/metadata/records.ts';

@@ -1,6 +1,6 @@
 /** The advice for a stopped mirror depends on the present state, and following it loses no record. The source is a mock. */
 import { expect, test } from 'vitest';
-import { MirrorLog } from '../../src/broker/links/mirrors/mirror-log.ts';
+import { MirrorLog } from '../../src/features/links/mirrors/mirror-log.ts';
 import { crc32c } from '../../src/platform/crc32c.ts';
 import { TOPIC } from './mock-source.ts';
 import { LINK, MockWorld } from './mock-world.ts';

@@ -1,6 +1,6 @@
 /** The sizes of fetches, against a mock of Kafka's remote reads: one remote partition in a fetch, and nothing if it is too large. */
 import { expect, test } from 'vitest';
-import { adaptFetchSizes, FetchSize } from '../../src/broker/links/mirrors/fetch-size.ts';
+import { adaptFetchSizes, FetchSize } from '../../src/features/links/mirrors/fetch-size.ts';
 
 const MAX_BYTES = 16 << 20;
 

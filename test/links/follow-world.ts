@@ -1,7 +1,7 @@
 /** Two simulated clusters, for the tests of what follows a link beside the records. */
 import { must } from '../../src/base/assert.ts';
-import type { CommitInput } from '../../src/broker/coordinators/groups/operations/groups.ts';
 import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
+import type { CommitInput } from '../../src/broker/operations/groups/groups.ts';
 import type { LinkFinding } from '../../src/client/index.ts';
 import { partitionKey } from '../../src/coordinator/group/state/partition-key.ts';
 import { LOGINS } from '../broker/access/closed-cluster.ts';

@@ -3,7 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { OFFSETS_TOPIC } from '../../src/base/internal-topics.ts';
 import type { GroupCoordinators } from '../../src/broker/coordinators/groups/coordinators.ts';
 import { coordinatingPartition } from '../../src/broker/coordinators/host.ts';
-import { writeOffsets } from '../../src/broker/links/operations/offset-writes.ts';
+import { writeOffsets } from '../../src/features/links/controller/offset-writes.ts';
 import { Connection } from '../../src/kafka/client/connection.ts';
 import { anonymousCall } from '../broker/schemas/registry-requests.ts';
 import type { SimWorld } from '../broker/sim-world.ts';

@@ -4,9 +4,9 @@ import { withoutCopies } from '../../src/admin/flows/mirrors.ts';
 import { openFlows } from '../../src/admin/flows/open.ts';
 import { metrics } from '../../src/broker/metrics/metrics.ts';
 import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
-import { ledMirrors, linkProblems } from '../../src/broker/operations/health/links.ts';
 import { linkFindings } from '../../src/client/health/links.ts';
 import { Client } from '../../src/client/index.ts';
+import { ledMirrors, linkProblems } from '../../src/features/links/health.ts';
 import type { SimWorld } from '../broker/sim-world.ts';
 import { TwoClusters, type TwoClustersOptions } from './two-clusters.ts';
 

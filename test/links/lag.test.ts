@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { LagTracker } from '../../src/broker/links/mirrors/lag.ts';
+import { LagTracker } from '../../src/features/links/mirrors/lag.ts';
 
 test("a mirror has caught up to the last time at which the source's end was not beyond its own", () => {
   const lag = new LagTracker(-1, undefined);

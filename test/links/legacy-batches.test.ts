@@ -1,6 +1,6 @@
 /** The conversion of Kafka's older formats. test/interop/links/old-history.long.test.ts checks it against a real Kafka. */
 import { expect, test } from 'vitest';
-import { parseSourceBatches, UncopyableError } from '../../src/broker/links/mirrors/batches.ts';
+import { parseSourceBatches, UncopyableError } from '../../src/features/links/mirrors/batches.ts';
 import { crc32c } from '../../src/platform/crc32c.ts';
 import { decodeBatch } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';

@@ -12,7 +12,7 @@ const textOf = (folder: string, isWanted: (name: string) => boolean) =>
     .join('');
 
 it('the manual names every state of a mirror, and every kind of finding about links', () => {
-  const code = textOf('src/broker/links', (name) => name.endsWith('.ts'));
+  const code = textOf('src/features/links', (name) => name.endsWith('.ts'));
   const kinds = Array.from(code.matchAll(/'(?:error|warning|info)',\s*'([a-z-]+)',(?!\s*'info'\])/g), ([, kind]) => kind);
   const manual = textOf('docs/reference', (name) => name.startsWith('link-'));
   expect(kinds).toContain('two-replicas');

@@ -12,7 +12,7 @@ import type {
   LogBound,
   ShareStart,
   SourcePartition,
-} from '../../src/broker/links/mirrors/source.ts';
+} from '../../src/features/links/mirrors/source.ts';
 import { nodeCompressions } from '../../src/platform/compression/codecs.ts';
 import { crc32c } from '../../src/platform/crc32c.ts';
 import { BatchField, emptyBatch, readBatchHeader, stampBatch, stampCrc, stampProducer } from '../../src/record/batch.ts';

@@ -1,7 +1,7 @@
 /** The links' client on the simulated network. The other end is a broker's real KafkaSession. */
 
 import { FlotillaError } from '../../src/base/errors.ts';
-import type { OpenSource } from '../../src/broker/links/mirrors/source.ts';
+import type { OpenSource } from '../../src/features/links/mirrors/source.ts';
 import type { SourcePlatform } from '../../src/kafka/client/platform.ts';
 import { sourceOpener } from '../../src/kafka/client/source.ts';
 import { addressText, type Dial, type Receiver } from '../../src/kafka/client/transport.ts';

@@ -1,6 +1,7 @@
 /** Simulated clusters on one clock and one network, whose links reach each other with Kafka's protocol. */
-import type { OpenSource } from '../../src/broker/links/mirrors/source.ts';
+
 import type { LinkConfigs } from '../../src/client/admin/links.ts';
+import type { OpenSource } from '../../src/features/links/mirrors/source.ts';
 import type { SimCluster, SimClusterOptions } from '../../src/testing/world/cluster.ts';
 import type { LinkFault } from '../../src/testing/world/network-link.ts';
 import { SimWorld } from '../broker/sim-world.ts';

@@ -2,8 +2,8 @@
  * Serializes a value completely, so that equal text means equal behaviour. Replicas can be renamed in the process, for symmetry reduction.
  * Their ids are larger than any other number in the state, so renaming needs no list of the fields that hold ids.
  */
-import { decodeConfiguration } from '../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
+import { decodeConfiguration } from '../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../src/entry/entry.ts';
 
 /** Replica i of a world has the id FIRST_ID + i. */
 export const FIRST_ID = 1001;

@@ -1,7 +1,7 @@
 /** The invariants of every state: figure 3 of the Raft paper, and Flotilla's additions. replica.ts checks those local to one replica. */
-import { decodeConfiguration } from '../../src/raft/core/configuration.ts';
-import { EntryKind } from '../../src/raft/core/entry.ts';
-import type { Configuration } from '../../src/raft/core/types.ts';
+import { decodeConfiguration } from '../../src/entry/configuration.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
+import type { Configuration } from '../../src/entry/types.ts';
 import { FIRST_ID } from './describe.ts';
 import type { LogEntry, View } from './transitions.ts';
 

@@ -1,12 +1,13 @@
 /** One replica of the model: the production core on a disk that loses unsynced writes. */
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../src/base/ids.ts';
-import { CHAIN_START } from '../../src/raft/core/chain.ts';
-import { membersOf } from '../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
+import { CHAIN_START } from '../../src/entry/chain.ts';
+import { membersOf } from '../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../src/entry/entry.ts';
+import type { Configuration, HardState, Member, Proposal } from '../../src/entry/types.ts';
 import type { Members } from '../../src/raft/core/membership.ts';
 import { RaftCore } from '../../src/raft/core/raft.ts';
-import type { Configuration, HardState, Member, Message, PersistUnit, Proposal, Ready } from '../../src/raft/core/types.ts';
+import type { Message, PersistUnit, Ready } from '../../src/raft/core/types.ts';
 import { checkPromise } from '../sim/core/promises.ts';
 import { FIRST_ID } from './describe.ts';
 

@@ -2,8 +2,9 @@
  * Memoizes a replica's transitions: (state, input) -> (next state, sent messages). A replica's state depends only on its own inputs, so the
  * core runs once per row, however many world states share it. The core is never copied. Its state is rebuilt by replaying the inputs.
  */
-import type { Entry } from '../../src/raft/core/entry.ts';
-import type { Configuration, Message, Role } from '../../src/raft/core/types.ts';
+import type { Entry } from '../../src/entry/entry.ts';
+import type { Configuration } from '../../src/entry/types.ts';
+import type { Message, Role } from '../../src/raft/core/types.ts';
 import { type Input, ModelReplica } from './replica.ts';
 import { Interned, type Shapes } from './shapes.ts';
 

@@ -5,7 +5,7 @@
  *
  * In-flight messages form a set. Loss needs no action, because a message that is never delivered is lost.
  */
-import type { Configuration } from '../../src/raft/core/types.ts';
+import type { Configuration } from '../../src/entry/types.ts';
 import { FIRST_ID } from './describe.ts';
 import { checkStep, type History } from './properties.ts';
 import { type Input, memberOf } from './replica.ts';

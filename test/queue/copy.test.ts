@@ -1,8 +1,8 @@
 /** How a promotion fits a copy of queues to the mirror's records. */
 import { expect, test } from 'vitest';
 import { ProducerState } from '../../src/broker/partition/producer-state.ts';
-import type { StoredPartition } from '../../src/broker/remote/backup/stored-backup.ts';
-import { RestoredLogEnd } from '../../src/broker/remote/restore/log-end.ts';
+import type { StoredPartition } from '../../src/features/backups/backup/stored-backup.ts';
+import { RestoredLogEnd } from '../../src/features/backups/restore/log-end.ts';
 import { Cause, changeCodec, type EntryChange, type QueueChange } from '../../src/queue/changes.ts';
 import { type CopiedRecords, endCopy } from '../../src/queue/copy/copy.ts';
 import { applyEntry } from '../../src/queue/entries.ts';

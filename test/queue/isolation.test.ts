@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { ISOLATION, isolationEpochOf, removeIsolation, storeIsolation } from '../../src/broker/queues/operations/isolation.ts';
+import { ISOLATION, isolationEpochOf, removeIsolation, storeIsolation } from '../../src/features/queues/operations/isolation.ts';
 
 type Settings = Record<string, string>;
 const { signal } = new AbortController();

@@ -1,8 +1,8 @@
 /** What retention keeps for queues. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { awaitsQueue } from '../../src/broker/queues/kept-records.ts';
-import type { Queue } from '../../src/broker/queues/queue.ts';
+import { awaitsQueue } from '../../src/features/queues/kept-records.ts';
+import type { Queue } from '../../src/features/queues/queue.ts';
 import { Cause } from '../../src/queue/changes.ts';
 import { MAX_DEAD } from '../../src/queue/queue-state.ts';
 import { name, scenario, upTo } from './limits/scene.ts';

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { TestCluster } from 'flotilla/testing';
 import { describe, expect, test } from 'vitest';
 import { handlerBackoffAfter } from '../../src/broker/config/queue-settings.ts';
-import { MAX_ISOLATED_GROUPS } from '../../src/broker/queues/operations/isolation.ts';
+import { MAX_ISOLATED_GROUPS } from '../../src/features/queues/operations/isolation.ts';
 import { SAFE_DEFAULTS_LEVEL } from '../../src/metadata/feature-levels.ts';
 import { jobs, leaderOf, name, scenario, valuesOf, workerOf } from './worker-scenario.ts';
 

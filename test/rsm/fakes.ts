@@ -2,10 +2,10 @@
 import type { Environment, StateOperation, StateStore, Timer } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../src/base/ids.ts';
-import { decodeConfiguration, proposalOf } from '../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
+import { decodeConfiguration, proposalOf } from '../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../src/entry/entry.ts';
+import type { Configuration, Member, Proposal } from '../../src/entry/types.ts';
 import type { Members } from '../../src/raft/core/membership.ts';
-import type { Configuration, Member, Proposal } from '../../src/raft/core/types.ts';
 import type { Leadership, ReplicaOwner } from '../../src/raft/types.ts';
 import type { StateMachineReplica } from '../../src/rsm/types.ts';
 

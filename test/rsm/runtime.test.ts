@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
-import type { Configuration } from '../../src/raft/core/types.ts';
+import { type Entry, EntryKind } from '../../src/entry/entry.ts';
+import type { Configuration } from '../../src/entry/types.ts';
 import { encodeRecords, MalformedRecordError } from '../../src/rsm/codec.ts';
 import { MAX_PENDING_OPERATIONS, OPERATION_DEADLINE_MS } from '../../src/rsm/pending.ts';
 import { MAX_OPERATION_BYTES } from '../../src/rsm/runtime.ts';

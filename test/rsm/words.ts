@@ -1,7 +1,7 @@
 /** The smallest state machine that shows order and multiplicity, and a broker that runs it. */
 import { silentLogger } from '../../src/base/environment.ts';
-import { EntryKind } from '../../src/raft/core/entry.ts';
-import type { Proposal } from '../../src/raft/core/types.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
+import type { Proposal } from '../../src/entry/types.ts';
 import { ByteReader, ByteWriter, encodeRecords, UnknownRecordError } from '../../src/rsm/codec.ts';
 import { StateMachineRuntime } from '../../src/rsm/runtime.ts';
 import type { StateMachine } from '../../src/rsm/types.ts';

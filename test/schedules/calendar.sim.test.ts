@@ -1,8 +1,8 @@
 import { Cron } from 'croner';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { calendarOf, loadCron, readTiming } from '../../src/broker/queues/schedules/calendar.ts';
-import { dueTicks } from '../../src/broker/queues/schedules/due-ticks.ts';
+import { calendarOf, loadCron, readTiming } from '../../src/features/schedules/calendar.ts';
+import { dueTicks } from '../../src/features/schedules/due-ticks.ts';
 import { further } from '../variants.ts';
 
 await loadCron();

@@ -2,7 +2,7 @@
 import { FlotillaError } from '../../src/base/errors.ts';
 import { encodeGroupKey } from '../../src/base/ids.ts';
 import { sleep } from '../../src/client/wait.ts';
-import { membersOf } from '../../src/raft/core/configuration.ts';
+import { membersOf } from '../../src/entry/configuration.ts';
 import type { Replica } from '../../src/raft/types.ts';
 import { decodeBatch, splitBatches } from '../../src/record/batch.ts';
 import { CompressionTable } from '../../src/record/compression.ts';

@@ -1,8 +1,8 @@
 /** Checks for after all faults are healed: every replica of a group exists and has the same data. */
 import { type BrokerId, encodeGroupKey, formatGroupKey, type GroupKey, METADATA_GROUP } from '../../src/base/ids.ts';
 import type { Broker } from '../../src/broker/broker.ts';
+import { membersOf } from '../../src/entry/configuration.ts';
 import { type MetadataImage, namedReplicas } from '../../src/metadata/image.ts';
-import { membersOf } from '../../src/raft/core/configuration.ts';
 import type { Replica } from '../../src/raft/types.ts';
 import { newestMetadata } from '../../src/testing/settled.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';

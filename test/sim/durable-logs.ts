@@ -5,9 +5,9 @@
 import { crc32 } from 'node:zlib';
 import { must } from '../../src/base/assert.ts';
 import { formatGroupKey, type GroupKey, type ReplicaId } from '../../src/base/ids.ts';
-import type { Entry } from '../../src/raft/core/entry.ts';
-import { decodeEntry, entrySize } from '../../src/raft/core/entry-codec.ts';
-import type { Configuration, Member } from '../../src/raft/core/types.ts';
+import { decodeEntry, entrySize } from '../../src/entry/codec.ts';
+import type { Entry } from '../../src/entry/entry.ts';
+import type { Configuration, Member } from '../../src/entry/types.ts';
 import { decodeFrame } from '../../src/raft/frames/codec.ts';
 import { FRAME_HEADER_BYTES, type FrameRow, frameIntact, RowKind, readHeader, readRows } from '../../src/storage/wal/frame.ts';
 import type { SimDisk } from '../../src/testing/world/disk.ts';

@@ -1,6 +1,6 @@
 import { formatGroupKey, type GroupKey } from '../../src/base/ids.ts';
+import type { Configuration } from '../../src/entry/types.ts';
 import type { RaftCore } from '../../src/raft/core/raft.ts';
-import type { Configuration } from '../../src/raft/core/types.ts';
 import { RaftReplica } from '../../src/raft/replica/replica.ts';
 import type { Replica } from '../../src/raft/types.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';

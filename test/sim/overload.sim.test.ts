@@ -2,8 +2,9 @@
 
 import { expect, test } from 'vitest';
 import type { Producer } from '../../src/client/index.ts';
+import type { Proposal } from '../../src/entry/types.ts';
 import { RaftCore } from '../../src/raft/core/raft.ts';
-import type { Message, Proposal, RaftOptions } from '../../src/raft/core/types.ts';
+import type { Message, RaftOptions } from '../../src/raft/core/types.ts';
 import { SimWorld } from '../broker/sim-world.ts';
 import { seeds } from '../seeds.ts';
 import { further } from '../variants.ts';

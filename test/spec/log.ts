@@ -1,4 +1,4 @@
-import type { Configuration } from '../../src/raft/core/types.ts';
+import type { Configuration } from '../../src/entry/types.ts';
 import type { TraceEntry, TraceLog } from './trace.ts';
 
 interface Placed {

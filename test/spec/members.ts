@@ -1,5 +1,5 @@
 /** The members of a configuration, and the allowed changes. Voters change through a joint configuration (hazards B12, B13). */
-import type { Configuration } from '../../src/raft/core/types.ts';
+import type { Configuration } from '../../src/entry/types.ts';
 import { must } from './rejected.ts';
 
 export function membersOf(configuration: Configuration): number[] {

@@ -1,5 +1,5 @@
 /** Majorities, including those of both halves of a joint configuration. */
-import type { Configuration } from '../../src/raft/core/types.ts';
+import type { Configuration } from '../../src/entry/types.ts';
 
 function everyHalf({ voters, outgoing }: Configuration, test: (ids: readonly number[]) => boolean): boolean {
   const halves = [voters, outgoing].filter((half) => half.length > 0);

@@ -1,9 +1,10 @@
 import { formatGroupKey, type ReplicaId } from '../../src/base/ids.ts';
-import { decodeConfiguration } from '../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
+import { decodeConfiguration } from '../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../src/entry/entry.ts';
+import type { Proposal, TermStart } from '../../src/entry/types.ts';
 import type { Members } from '../../src/raft/core/membership.ts';
 import { RaftCore } from '../../src/raft/core/raft.ts';
-import type { Message, Proposal, RaftOptions, Ready, TermStart } from '../../src/raft/core/types.ts';
+import type { Message, RaftOptions, Ready } from '../../src/raft/core/types.ts';
 import type { MakeCore } from '../../src/raft/types.ts';
 import type { Observed, TraceEntry, TraceEvent, TraceLog, TraceStep } from './trace.ts';
 

@@ -3,7 +3,7 @@
  * choice, the event shows what was chosen, and the specification checks that it was allowed. Only observable state is modelled. Time is
  * not, so a timeout may occur at any point.
  */
-import { EntryKind } from '../../src/raft/core/entry.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
 import type { Role } from '../../src/raft/core/types.ts';
 import type { ActionName, Coverage } from './actions.ts';
 import { Disk } from './disk.ts';

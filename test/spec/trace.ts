@@ -2,7 +2,9 @@
  * A trace records what Raft replicas did, with one event per step of a core. README.md specifies the format. An entry is identified by its
  * index, term and chain hash, which covers all earlier entries. Payloads are omitted, except for configurations.
  */
-import type { AppendRequest, Configuration, Message, PullResponse, Role } from '../../src/raft/core/types.ts';
+
+import type { Configuration } from '../../src/entry/types.ts';
+import type { AppendRequest, Message, PullResponse, Role } from '../../src/raft/core/types.ts';
 
 export interface TraceEntry {
   readonly index: number;

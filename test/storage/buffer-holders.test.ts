@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { countReferences, release } from '../../src/base/counted-buffers.ts';
 import { silentLogger } from '../../src/base/environment.ts';
-import type { Entry } from '../../src/raft/core/entry.ts';
+import type { Entry } from '../../src/entry/entry.ts';
 import { LogTail } from '../../src/storage/log/tail.ts';
 import { WalGroup } from '../../src/storage/wal/groups.ts';
 import { recoverWal } from '../../src/storage/wal/recovery.ts';

@@ -1,7 +1,7 @@
 /** A log to clean, and what readers must find in it afterwards. */
 import { expect } from 'vitest';
 import { concat } from '../../src/base/bytes.ts';
-import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../src/entry/entry.ts';
 import type { SegmentedLog } from '../../src/storage/log/partition-log.ts';
 import type { BrokerStorage } from '../../src/storage/storage.ts';
 import { A, cleaned, entriesFrom, type Fate, Fixture, fateOf, nextEntry, REPLICA, write } from './fixture.ts';

@@ -1,6 +1,6 @@
 /** What a failed disk operation or a corrupt file must never cause (hazards B22, B24, B25, B27). */
 import { describe, expect, it } from 'vitest';
-import type { Entry } from '../../src/raft/core/entry.ts';
+import type { Entry } from '../../src/entry/entry.ts';
 import type { PartitionLog } from '../../src/storage/types.ts';
 import { A, bytesOf, chainOf, Fixture, last, nextEntry, REPLICA, settings, write } from './fixture.ts';
 

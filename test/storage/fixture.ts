@@ -4,10 +4,10 @@ import { readUint32, writeInt32, writeInt64 } from '../../src/base/big-endian.ts
 import { concat } from '../../src/base/bytes.ts';
 import { type Environment, silentLogger } from '../../src/base/environment.ts';
 import { type BrokerId, encodeGroupKey, type GroupKey, type ReplicaId, type TopicId } from '../../src/base/ids.ts';
+import { LOG_ORIGIN } from '../../src/entry/chain.ts';
+import { makeEntry } from '../../src/entry/codec.ts';
+import { type Entry, EntryKind } from '../../src/entry/entry.ts';
 import { crc32 } from '../../src/platform/crc32.ts';
-import { LOG_ORIGIN } from '../../src/raft/core/chain.ts';
-import { type Entry, EntryKind } from '../../src/raft/core/entry.ts';
-import { makeEntry } from '../../src/raft/core/entry-codec.ts';
 import { initDirectory } from '../../src/storage/directory/identity.ts';
 import { batchBaseOffsetAt, batchLengthAt } from '../../src/storage/payload.ts';
 import { type BrokerStorage, openStorage, type StorageSettings } from '../../src/storage/storage.ts';

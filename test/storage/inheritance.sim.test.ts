@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../src/base/ids.ts';
 import { decodeGroupKey, encodeGroupKey } from '../../src/base/ids.ts';
-import { EntryKind } from '../../src/raft/core/entry.ts';
-import type { HardState } from '../../src/raft/core/types.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
+import type { HardState } from '../../src/entry/types.ts';
 import type { BrokerStorage } from '../../src/storage/storage.ts';
 import { A, bytesOf, chainOf, entriesFrom, Fixture, last, nextEntry, REPLICA, write } from './fixture.ts';
 

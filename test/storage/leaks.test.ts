@@ -1,6 +1,6 @@
 /** Storage releases its resources when work ends, whichever disk operation failed. No file stays open, and no bytes stay counted. */
 import { expect, it } from 'vitest';
-import { EntryKind } from '../../src/raft/core/entry.ts';
+import { EntryKind } from '../../src/entry/entry.ts';
 import { PooledDisk } from '../../src/storage/disk/pooled.ts';
 import type { SegmentedLog } from '../../src/storage/log/partition-log.ts';
 import type { BrokerStorage } from '../../src/storage/storage.ts';

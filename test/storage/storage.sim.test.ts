@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { type Random, randomBelow } from '../../src/base/environment.ts';
-import type { Entry } from '../../src/raft/core/entry.ts';
+import type { Entry } from '../../src/entry/entry.ts';
 import type { StorageSettings } from '../../src/storage/storage.ts';
 import type { PartitionLog } from '../../src/storage/types.ts';
 import { seeds } from '../seeds.ts';

@@ -1,11 +1,11 @@
 /** Assembles a broker's modules (its `BrokerComponents`) once its cluster is known. Each module depends only on earlier ones. */
 
+import { assembleBackups } from '../../features/backups/assembly.ts';
 import { CallerChannels } from '../access/brokers/on-behalf.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { Readiness } from '../membership/readiness.ts';
 import type { ObservedComponents } from '../metrics/observation.ts';
 import type { BrokerOperations } from '../operations/broker-operations.ts';
-import { assembleBackups } from './backups.ts';
 import type { BrokerComponents } from './components.ts';
 import { type AssemblyOptions, openAssemblyContext } from './context.ts';
 import { assembleMaintenance } from './maintenance.ts';

@@ -1,15 +1,15 @@
 /** Assembles the background work on logs: retention, compaction, scrubbing and the expiry of producers. */
 
-import { compactionLimitOf } from '../links/cuts/limits.ts';
+import type { PeriodicTask } from '../../base/periodic-task.ts';
+import { compactionLimitOf } from '../../features/links/cuts/limits.ts';
+import { awaitsQueue, keptFrom } from '../../features/queues/kept-records.ts';
 import { Cleaner } from '../maintenance/cleaner.ts';
 import { createProducerExpiry } from '../maintenance/producer-expiry.ts';
 import { Retention } from '../maintenance/retention.ts';
 import { Scrubber } from '../maintenance/scrubber.ts';
 import { TombstoneFloors } from '../maintenance/tombstone-floors.ts';
 import { fetchTopicSegments, fetchTopicStarts } from '../operations/topics/describe-topic.ts';
-import { awaitsQueue, keptFrom } from '../queues/kept-records.ts';
 import { PeerClocks } from '../time/peer-clocks.ts';
-import type { PeriodicTask } from '../time/periodic-task.ts';
 import type { AssemblyContext } from './context.ts';
 import type { HostedPartitions } from './partitions.ts';
 

@@ -6,6 +6,7 @@ import type { AuditOutput, Disk, Environment, Logger, LogLevel, StateStore } fro
 import type { BrokerId } from '../../base/ids.ts';
 import type { RemotePlatform } from '../../base/object-store.ts';
 import type { TokenRules, TokenVerifier } from '../../base/token-verifier.ts';
+import type { OpenSource } from '../../features/links/mirrors/source.ts';
 import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
@@ -16,7 +17,6 @@ import type { CertificateInUse } from '../access/certificate.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { Quotas } from '../access/quotas/quotas.ts';
 import type { BrokerConfig } from '../config/config.ts';
-import type { OpenSource } from '../links/mirrors/source.ts';
 import type { BrokerOperations } from '../operations/broker-operations.ts';
 import type { FlowSource } from '../operations/flows/flows.ts';
 

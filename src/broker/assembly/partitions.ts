@@ -1,40 +1,40 @@
 /** Assembles the partitions that this broker holds, and the context that operations on them share. */
 
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import { assembleMirrors } from '../../features/links/mirrors/assembly.ts';
+import type { MirrorHost } from '../../features/links/mirrors/host.ts';
+import { assembleQueues } from '../../features/queues/assembly.ts';
+import type { QueueHost } from '../../features/queues/host.ts';
+import { LimitOperations } from '../../features/queues/operations/limits.ts';
+import { assembleSchedules } from '../../features/schedules/assembly.ts';
+import type { ScheduleHost } from '../../features/schedules/host.ts';
 import { BrokerAuthorizer } from '../access/authorization/broker-authorizer.ts';
 import { streamsSettingsWith } from '../config/group-settings.ts';
 import { type QueueSettings, queueSettings } from '../config/queue-settings.ts';
 import { GroupCoordinators, type GroupCoordinatorsOptions } from '../coordinators/groups/coordinators.ts';
-import { fetchRetained } from '../coordinators/groups/operations/retained-records.ts';
-import type { MirrorHost } from '../links/mirrors/host.ts';
 import { DiskMonitor } from '../maintenance/disk-monitor.ts';
 import { partialRetentionOf } from '../maintenance/partial-retention.ts';
 import { addressOf } from '../membership/controllers.ts';
 import { fromFloor } from '../membership/floor.ts';
-import { ClientMetrics } from '../metrics/clients/client-metrics.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { ProduceLoad } from '../operations/fetch/catch-up-reads.ts';
 import { FetchLoad } from '../operations/fetch/fetch-load.ts';
+import { fetchRetained } from '../operations/groups/retained-records.ts';
 import { createLateModules } from '../operations/late-modules.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
 import { Admission } from '../operations/produce/admission.ts';
 import { BatchValidator } from '../operations/produce/batch-validator.ts';
+import type { RemoteStorage } from '../operations/remote-storage.ts';
 import { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import { HotKeys } from '../partition/hot-keys.ts';
 import { Partitions } from '../partition/partitions.ts';
-import type { QueueHost } from '../queues/host.ts';
-import { LimitOperations } from '../queues/operations/limits.ts';
-import type { ScheduleHost } from '../queues/schedules/host.ts';
-import type { RemoteStorage } from '../remote/remote-storage.ts';
 import { BrokerChannels } from '../rpc/other-brokers.ts';
+import { ClientMetrics } from '../telemetry/client-metrics.ts';
 import { SteadyClock } from '../time/steady-clock.ts';
 import { TrustedClock } from '../time/trusted-clock.ts';
 import type { AssemblyContext } from './context.ts';
-import { assembleMirrors } from './mirrors.ts';
-import { assembleQueues } from './queues.ts';
 import { assembleRemoteStorage } from './remote.ts';
 import { assembleRestore, type RestoreComponents } from './restore.ts';
-import { assembleSchedules } from './schedules.ts';
 import { assembleTransactions, type TransactionComponents } from './transactions.ts';
 
 /**

@@ -6,6 +6,7 @@ import { QuorumController } from '../../controller/controller.ts';
 import { controllerService } from '../../controller/controller-service.ts';
 import { checkLeaderRacks } from '../../controller/leader-racks.ts';
 import { type ControllerRouter, routeController } from '../../controller/remote-controller.ts';
+import { tombstoneRecords } from '../../features/backups/restore/tombstones.ts';
 import { checkEncryptionAtLevel } from '../config/backup-encryption.ts';
 import { topicSettings, validateDynamicConfig } from '../config/dynamic-config.ts';
 import { checkTiering } from '../config/tiering-rules.ts';
@@ -15,7 +16,6 @@ import { MetadataQuorum } from '../membership/metadata-quorum.ts';
 import { transferLeadershipOf } from '../operations/cluster/transfer-leadership.ts';
 import type { ControllerContext } from '../operations/decisions.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
-import { tombstoneRecords } from '../remote/restore/tombstones.ts';
 import type { AssemblyContext } from './context.ts';
 
 /** This broker's replica of the metadata log, and its route to the active controller. */

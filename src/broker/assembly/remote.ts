@@ -2,20 +2,20 @@
 
 import { must } from '../../base/assert.ts';
 import type { BrokerId } from '../../base/ids.ts';
+import { Buckets } from '../../bucket/bucket.ts';
+import { createDamageSaver } from '../../bucket/damage-markers.ts';
+import { DeletionHorizon } from '../../bucket/horizon.ts';
+import { RemoteReader } from '../../bucket/reader.ts';
+import { notController } from '../../features/backups/backup/backups.ts';
+import type { CallPeer } from '../../features/backups/backup/context.ts';
+import { readHeldObjects } from '../../features/backups/backup/kept-needs.ts';
+import { StoreProbe } from '../../features/tiers/probe.ts';
+import { createLostObjectsRecheck } from '../../features/tiers/recheck.ts';
+import { Tiers } from '../../features/tiers/tiers.ts';
 import { BackupPeers } from '../../gen/flotilla/v1/backup_pb.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import type { ControllerContext } from '../operations/decisions.ts';
-import { notController } from '../remote/backup/backups.ts';
-import type { CallPeer } from '../remote/backup/context.ts';
-import { readHeldObjects } from '../remote/backup/kept-needs.ts';
-import { Buckets } from '../remote/bucket.ts';
-import { createDamageSaver } from '../remote/damage-markers.ts';
-import { DeletionHorizon } from '../remote/horizon.ts';
-import { RemoteReader } from '../remote/reader.ts';
-import type { RemoteStorage } from '../remote/remote-storage.ts';
-import { StoreProbe } from '../remote/tiers/probe.ts';
-import { createLostObjectsRecheck } from '../remote/tiers/recheck.ts';
-import { Tiers } from '../remote/tiers/tiers.ts';
+import type { RemoteStorage } from '../operations/remote-storage.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import type { AssemblyContext } from './context.ts';
 

@@ -1,11 +1,11 @@
 /** Assembles restores, and the removal of deleted topics' objects. */
 import type { QuorumController } from '../../controller/controller.ts';
+import { BackupCache } from '../../features/backups/restore/backup-cache.ts';
+import { Seeder } from '../../features/backups/restore/seeder.ts';
+import { createTombstoneSweep } from '../../features/backups/restore/tombstones.ts';
 import type { MetadataQuorum } from '../membership/metadata-quorum.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import type { RemoteStorage } from '../remote/remote-storage.ts';
-import { BackupCache } from '../remote/restore/backup-cache.ts';
-import { Seeder } from '../remote/restore/seeder.ts';
-import { createTombstoneSweep } from '../remote/restore/tombstones.ts';
+import type { RemoteStorage } from '../operations/remote-storage.ts';
 import type { AssemblyContext } from './context.ts';
 
 /** The services that restore partitions: `sources` opens and caches backups, and `seeder` fills new replicas' logs from them. */

@@ -1,5 +1,5 @@
 /** The settings of the balancer (docs/operations/balancing.md). */
-import { BALANCER_MODE, type BalancerMode, balancerModes, DEFAULT_BALANCER_MODE } from '../../base/balancer-status.ts';
+import { BALANCER_MODE, type BalancerMode, balancerModes, DEFAULT_BALANCER_MODE } from '../../contracts/balancer-status.ts';
 import type { ConfigKey } from './value.ts';
 
 export const balancerKeys = [

@@ -2,7 +2,7 @@
  * Limits on the broker's files and cloud identity that links may use. They can be set only in the broker's file, because whoever may create
  * a link also chooses where it connects.
  */
-import type { AwsLimits } from '../../base/aws-limits.ts';
+import type { AwsLimits } from '../../contracts/aws-limits.ts';
 import type { ConfigKey } from './value.ts';
 
 export const linkLimitKeys = [

@@ -1,7 +1,7 @@
 /** Runs this broker's coordinators of one kind, and makes them periodically delete state that has expired. */
 import type { Environment } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import { type Coordinator, CoordinatorHost, type CoordinatorHostOptions } from './host.ts';
 

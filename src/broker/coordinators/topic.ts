@@ -7,11 +7,11 @@ import type { Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../base/errors.ts';
 import { byMachine } from '../../base/failure-domains.ts';
 import type { BrokerId } from '../../base/ids.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
 import { withTimeout } from '../../base/timeout.ts';
 import type { Controller } from '../../controller/types.ts';
 import { acceptsReplicas, type MetadataImage, type MetadataView, type TopicImage } from '../../metadata/image.ts';
 import { until } from '../time/image-wait.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
 
 /** How often to check whether the topic can have more replicas. */
 const ADD_REPLICAS_INTERVAL_MS = 10_000;

@@ -5,10 +5,10 @@
  * the backlog, so that the cleaner never falls behind permanently.
  */
 
+import { awaitRate } from '../../base/await-rate.ts';
 import type { Environment } from '../../base/environment.ts';
 import { pause } from '../../base/pause.ts';
 import { ByteRateLimiter } from '../../base/rate-limiter.ts';
-import { awaitRate } from '../time/await-rate.ts';
 
 /** The cleaner's share of the time while records are being written and cleaning keeps up. */
 export const SHARE_WHILE_WRITTEN = 1 / 8;

@@ -8,6 +8,7 @@ import type { CleanedTransactions, Cleaning, Compute } from '../../base/compute.
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import { withAnySignal } from '../../base/linked-signals.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
 import { packAborted } from '../../record/aborted-ranges.ts';
 import { mapBytesFor } from '../../record/offset-map.ts';
 import { CLEAN_BYTES, type CleanableSegment, type PartitionLog } from '../../storage/types.ts';
@@ -17,7 +18,6 @@ import type { TopicConfig } from '../config/topic-config.ts';
 import { needsFastErasure } from '../config/topic-config.ts';
 import { firstAppendedSince } from '../partition/append-times.ts';
 import type { Partition } from '../partition/partition.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import { CleanerThrottle } from './cleaner-throttle.ts';
 import { CleaningPauses } from './cleaning-pauses.ts';

@@ -6,8 +6,8 @@
  */
 import type { Disk, DiskSpace, Environment, Logger } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
 import type { DiskSpaceLevel } from '../../raft/types.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
 
 /** The interval between checks of the file system. */
 export const CHECK_INTERVAL_MS = 1_000;

@@ -1,8 +1,8 @@
 /** Lets every replica on this broker forget the producers that have expired. Each replica decides by its own clock. */
 import type { Environment } from '../../base/environment.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
 import type { TransactionConfig } from '../config/transactions.ts';
 import type { Partition } from '../partition/partition.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 
 export interface ProducerExpiryOptions {

@@ -1,7 +1,8 @@
 /** Presents both tiers of a log to retention as one list of segments, with each record counted once. It makes no request to the bucket. */
+
+import { decodeManifest, type ManifestRow } from '../../bucket/manifest.ts';
 import type { PartitionLog, StoredSegment } from '../../storage/types.ts';
 import { shareBelow } from '../partition/tiered-log.ts';
-import { decodeManifest, type ManifestRow } from '../remote/manifest.ts';
 
 /** The part of a partition's log that retention reads to decide what to delete. */
 export type RetainedLog = Pick<PartitionLog, 'logStartOffset' | 'nextOffset' | 'segments' | 'offsetForTime' | 'appendTimes'>;

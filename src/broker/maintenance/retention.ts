@@ -5,11 +5,11 @@
 import type { Environment, LogFields, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
 import type { TopicConfig } from '../config/topic-config.ts';
 import { firstAppendedSince } from '../partition/append-times.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { PeerClocks } from '../time/peer-clocks.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import { findExpiredSliceEnds, type PartialRetention } from './partial-retention.ts';
 import { buildRetainedLog, type RetainedLog } from './retained-log.ts';

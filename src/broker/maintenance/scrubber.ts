@@ -3,15 +3,15 @@
  * data is repaired from the other replicas (raft/repair/repairs.ts). The scrubber pauses while the disk is slow or short of space.
  */
 
+import { awaitRate } from '../../base/await-rate.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import { formatGroupKey, type GroupKey } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
 import { ByteRateLimiter } from '../../base/rate-limiter.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import type { Storage } from '../../storage/types.ts';
-import { awaitRate } from '../time/await-rate.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
 
 /** How often a paused scrubber checks whether it may read again. */
 const PAUSE_POLL_MS = 1_000;

@@ -7,10 +7,10 @@
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import type { BrokerId, ReplicaId } from '../../base/ids.ts';
-import { membersOf } from '../../raft/core/configuration.ts';
-import type { Member } from '../../raft/core/types.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
+import { membersOf } from '../../entry/configuration.ts';
+import type { Member } from '../../entry/types.ts';
 import type { Partition } from '../partition/partition.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
 
 /**
  * After an attempt that did not raise a partition's tombstone floor (the offset below which tombstones may be removed), the next attempt

@@ -5,8 +5,8 @@
 
 import type { BrokerId } from '../../base/ids.ts';
 import { withAnySignal } from '../../base/linked-signals.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
 import type { BrokerState, MetadataImage, MetadataView } from '../../metadata/image.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
 import { type LeaderTransferOptions, transferLeaderships } from './leader-transfer.ts';
 
 /** The interval between checks for leaderships to transfer. */

@@ -6,13 +6,13 @@
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type BrokerId, decodeGroupKey, type TopicId } from '../../base/ids.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
 import { withTimeout } from '../../base/timeout.ts';
 import type { Controller, LaggingReport } from '../../controller/types.ts';
 import type { MetadataDelta, MetadataView, PartitionImage } from '../../metadata/image.ts';
 import { sameLagging } from '../../metadata/lagging.ts';
 import type { RaftHost, Replica } from '../../raft/types.ts';
 import type { Partitions } from '../partition/partitions.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
 
 const ROUND_INTERVAL_MS = 1_000;
 /** The limit on partitions in one report. A longer report would delay the metadata log on every broker. */

@@ -9,12 +9,12 @@
 import type { Environment, Logger, Timer } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { type BrokerId, formatGroupKey, type TopicId } from '../../base/ids.ts';
-import { isBackgroundMove } from '../../base/move-reasons.ts';
 import { withTimeout } from '../../base/timeout.ts';
+import { isBackgroundMove } from '../../contracts/move-reasons.ts';
 import type { CommittedConfiguration, Controller, FailedReplica, ReplicaReport } from '../../controller/types.ts';
+import type { Member } from '../../entry/types.ts';
 import type { MetadataDelta, MetadataView, PartitionImage } from '../../metadata/image.ts';
 import { type Members, nextMembers } from '../../raft/core/membership.ts';
-import type { Member } from '../../raft/core/types.ts';
 import type { Replica } from '../../raft/types.ts';
 import type { Partitions } from '../partition/partitions.ts';
 

@@ -1,12 +1,12 @@
 /** Measures this broker's disk and replicas for the balancer. The heartbeats carry the reports to the controller. */
 import type { Environment } from '../../base/environment.ts';
 import type { TopicId } from '../../base/ids.ts';
+import { PeriodicTask } from '../../base/periodic-task.ts';
 import type { DiskReport, UsageReport } from '../../controller/types.ts';
 import type { MetadataView } from '../../metadata/image.ts';
 import type { DiskMonitor } from '../maintenance/disk-monitor.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { Partitions } from '../partition/partitions.ts';
-import { PeriodicTask } from '../time/periodic-task.ts';
 
 /** The interval between reports while the metadata does not change. */
 export const USAGE_INTERVAL_MS = 10_000;

@@ -5,9 +5,9 @@ import { countSkipped, gapsOf } from '../../base/skipped-offsets.ts';
 import type { GroupCoordinator } from '../../coordinator/group/coordinator.ts';
 import { type Group, sizeOf } from '../../coordinator/group/state/image.ts';
 import { numberOf, topicOf } from '../../coordinator/group/state/partition-key.ts';
-import { consumedBy, doneBeyond } from '../coordinators/groups/operations/group-positions.ts';
-import { toListedGroup } from '../coordinators/groups/operations/groups.ts';
 import type { BrokerContext } from '../operations/context.ts';
+import { consumedBy, doneBeyond } from '../operations/groups/group-positions.ts';
+import { toListedGroup } from '../operations/groups/groups.ts';
 import type { PartitionOffset } from '../operations/health/survey.ts';
 
 /** The number of groups per broker that get their own metrics: those with members first, and then by name. The rest are only counted. */

@@ -6,17 +6,17 @@
 import { FlotillaError } from '../../base/errors.ts';
 import type { LatencyHistogram } from '../../base/latency-histogram.ts';
 import { RELEASE } from '../../base/release.ts';
+import { storeMetrics } from '../../features/backups/metrics.ts';
+import { linkMetrics } from '../../features/links/metrics.ts';
+import { queueMetrics } from '../../features/queues/metrics.ts';
 import { LIMITS } from '../operations/produce/held-time.ts';
 import { MAX_TOPICS, OTHER_TOPICS, type TopicTotals } from '../partition/topic-totals.ts';
 import { clientMetrics } from './clients.ts';
 import { findingCounts, findingTotals, MAX_FINDINGS } from './findings.ts';
 import { MAX_GROUPS } from './groups.ts';
-import { linkMetrics } from './links.ts';
 import type { Metric, Sample } from './metric.ts';
 import type { Observation, ObservedComponents } from './observation.ts';
-import { queueMetrics } from './queues.ts';
 import { stageMetric } from './stages.ts';
-import { storeMetrics } from './store.ts';
 
 export type { Metric, Sample };
 

@@ -1,23 +1,23 @@
 /** Everything that a broker does for clients, shared by all protocols. */
 
+import type { Deliveries } from '../../features/queues/operations/deliveries.ts';
+import type { JobOperations } from '../../features/queues/operations/jobs.ts';
+import type { ShareGroupOperations } from '../../features/queues/operations/share-groups.ts';
 import type { CallerRoute } from '../access/brokers/on-behalf.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
-import type { ClassicGroupOperations } from '../coordinators/groups/operations/classic-groups.ts';
-import type { GroupOperations } from '../coordinators/groups/operations/groups.ts';
-import type { HeartbeatMembers } from '../coordinators/groups/operations/heartbeat-members.ts';
-import type { StreamsGroupOperations } from '../coordinators/groups/operations/streams-groups.ts';
-import type { TransactionOperations } from '../coordinators/transactions/operations/transactions.ts';
-import type { Deliveries } from '../queues/operations/deliveries.ts';
-import type { JobOperations } from '../queues/operations/jobs.ts';
-import type { ShareGroupOperations } from '../queues/operations/share-groups.ts';
+import type { ClassicGroupOperations } from './groups/classic-groups.ts';
+import type { GroupOperations } from './groups/groups.ts';
+import type { HeartbeatMembers } from './groups/heartbeat-members.ts';
+import type { StreamsGroupOperations } from './groups/streams-groups.ts';
 import type { LogDirsContext } from './health/log-dirs.ts';
 import type { ClusterContext } from './other-brokers.ts';
 import type { ProducerIds } from './produce/producer-ids.ts';
 import type { SchemaOperations } from './schemas.ts';
 import type { SecurityContext } from './security/change.ts';
 import type { DelegationTokens } from './security/delegation-tokens.ts';
+import type { TransactionOperations } from './transactions/transactions.ts';
 
 /**
  * The dependencies that a protocol handler passes to the operations: `createTopic(served, call, …)`, `served.groups.findCoordinator(…)`.

@@ -11,12 +11,11 @@ import type { BrokerConfig } from '../config/config.ts';
 import type { GroupCoordinators } from '../coordinators/groups/coordinators.ts';
 import type { TransactionRouter } from '../coordinators/transactions/router.ts';
 import type { PartialRetention } from '../maintenance/partial-retention.ts';
-import type { ClientMetrics } from '../metrics/clients/client-metrics.ts';
 import type { AssignedReplicas } from '../partition/assigned-replicas.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { Partition } from '../partition/partition.ts';
 import type { Partitions } from '../partition/partitions.ts';
-import type { RemoteStorage } from '../remote/remote-storage.ts';
+import type { ClientMetrics } from '../telemetry/client-metrics.ts';
 import type { SteadyClock } from '../time/steady-clock.ts';
 import type { ProduceLoad } from './fetch/catch-up-reads.ts';
 import type { FetchLoad } from './fetch/fetch-load.ts';
@@ -24,6 +23,7 @@ import type { RequestCounts } from './health/request-counts.ts';
 import type { LateModules } from './late-modules.ts';
 import type { Admission } from './produce/admission.ts';
 import type { BatchValidator } from './produce/batch-validator.ts';
+import type { RemoteStorage } from './remote-storage.ts';
 
 export interface BrokerContext {
   /** The current configuration. Read it again on each use. */

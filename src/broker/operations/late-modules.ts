@@ -7,16 +7,16 @@ import { Late } from '../../base/late.ts';
 import type { FindingItem } from '../../contracts/flows.ts';
 import type { LinkFinding } from '../../contracts/links.ts';
 import type { SetGroupConfigs } from '../../controller/types.ts';
+import type { BackupStatus } from '../../features/backups/backup/status.ts';
+import type { MirrorHost } from '../../features/links/mirrors/host.ts';
+import type { QueueAnswers } from '../../features/links/mirrors/queues/answers.ts';
+import type { CutAnswer } from '../../features/links/mirrors/source-call.ts';
+import type { StoreProbe } from '../../features/tiers/probe.ts';
+import type { Tiers } from '../../features/tiers/tiers.ts';
 import type { Caller } from '../access/caller.ts';
 import type { SchemaIds } from '../coordinators/schemas/ids.ts';
 import type { RecordChecks } from '../coordinators/schemas/record-checks.ts';
-import type { MirrorHost } from '../links/mirrors/host.ts';
-import type { QueueAnswers } from '../links/mirrors/queues/answers.ts';
-import type { CutAnswer } from '../links/mirrors/source-call.ts';
 import type { BeforeDeletion } from '../maintenance/retention.ts';
-import type { BackupStatus } from '../remote/backup/status.ts';
-import type { StoreProbe } from '../remote/tiers/probe.ts';
-import type { Tiers } from '../remote/tiers/tiers.ts';
 
 /** Records which groups lose unread records to a deletion. Each method returns what to call once the deletion has happened. */
 interface LossDetector {

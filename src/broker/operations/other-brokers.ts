@@ -7,10 +7,10 @@ import type { PartitionRecovery } from '../../metadata/image.ts';
 import type { EmptyRestart, PartitionBackup } from '../../metadata/restarts.ts';
 import type { SettingType } from '../config/setting-type.ts';
 import type { ConfigSource } from '../config/sources.ts';
-import type { TopicPositions } from '../coordinators/groups/operations/group-positions.ts';
 import type { SegmentSize } from '../maintenance/topic-retention.ts';
 import type { CallLimits } from './call.ts';
 import type { BrokerContext } from './context.ts';
+import type { TopicPositions } from './groups/group-positions.ts';
 import type { LedLoad } from './health/led-load.ts';
 import type { PartitionOffset, RecordTimes } from './health/survey.ts';
 

@@ -3,7 +3,7 @@
  * timestamp is current needs no mark, so most logs have none. Docs: architecture/storage.md#the-age-of-a-record.
  */
 import { crc32 } from '../../base/crc32.ts';
-import { EntryKind } from '../../raft/core/entry.ts';
+import { EntryKind } from '../../entry/entry.ts';
 import type { Replica } from '../../raft/types.ts';
 import { type AppendMark, encodeAppendTimes } from '../../storage/log/append-times.ts';
 import { CLOCK_JUMP_MS } from '../time/trusted-clock.ts';

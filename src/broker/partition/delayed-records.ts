@@ -2,9 +2,9 @@
 import type { Inspection } from '../../base/compute.ts';
 import { crc32 } from '../../base/crc32.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import { EntryKind } from '../../entry/entry.ts';
 import { changeCodec, type EntryChange } from '../../queue/changes.ts';
 import { HOLD_GRACE_MS } from '../../queue/partition-queues.ts';
-import { EntryKind } from '../../raft/core/entry.ts';
 import type { Replica } from '../../raft/types.ts';
 import { DELIVER_AT_HEADER } from '../../record/schedule.ts';
 import { encodeRecords } from '../../rsm/codec.ts';

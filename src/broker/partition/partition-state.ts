@@ -6,11 +6,11 @@ import { countReferences, pin, release } from '../../base/counted-buffers.ts';
 import type { Environment, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { NONE } from '../../base/lists.ts';
+import { type Entry, EntryKind } from '../../entry/entry.ts';
 import { applyEntry } from '../../queue/entries.ts';
 import { endOfCopies, type MirrorState, mirrorStateIn } from '../../queue/mirror.ts';
 import { PartitionQueues } from '../../queue/partition-queues.ts';
 import { joinSnapshot, splitSnapshot } from '../../queue/snapshot.ts';
-import { type Entry, EntryKind } from '../../raft/core/entry.ts';
 import type { Leadership, Replica, ReplicaOwner } from '../../raft/types.ts';
 import {
   baseSequenceOf,

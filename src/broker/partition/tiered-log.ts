@@ -3,15 +3,15 @@
 import { byIdentity } from '../../base/cache.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { RemoteStorageError } from '../../base/object-store.ts';
+import { RemoteDamage } from '../../bucket/damage.ts';
+import { clipRanges, type LostRange } from '../../bucket/lost-ranges.ts';
+import { decodeManifest, type ManifestRow } from '../../bucket/manifest.ts';
+import type { RemoteLog, RemoteReader, RemoteRun } from '../../bucket/reader.ts';
+import { bytesOf } from '../../bucket/row-tree.ts';
+import type { SegmentIndex } from '../../bucket/segment.ts';
 import type { Replica } from '../../raft/types.ts';
 import type { RemoteTier } from '../../storage/log/remote-tier.ts';
 import type { BatchRun } from '../../storage/types.ts';
-import { RemoteDamage } from '../remote/damage.ts';
-import { clipRanges, type LostRange } from '../remote/lost-ranges.ts';
-import { decodeManifest, type ManifestRow } from '../remote/manifest.ts';
-import type { RemoteLog, RemoteReader, RemoteRun } from '../remote/reader.ts';
-import { bytesOf } from '../remote/row-tree.ts';
-import type { SegmentIndex } from '../remote/segment.ts';
 import { AbortedIndex } from './aborted-index.ts';
 
 /**

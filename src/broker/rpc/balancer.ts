@@ -1,7 +1,7 @@
 /** Encodes the balancer's report for the Health call. */
 import { create } from '@bufbuild/protobuf';
-import type { BalancerReport } from '../../base/balancer-status.ts';
 import { parseGroupName } from '../../base/group-name.ts';
+import type { BalancerReport } from '../../contracts/balancer-status.ts';
 import { type BalancerReport as BalancerReportOnWire, BalancerReportSchema } from '../../gen/flotilla/v1/balancer_pb.ts';
 
 /** Encodes the report. It names only the partitions of topics for which `isVisible` is true, but the counts include all. */

@@ -17,10 +17,10 @@ import {
   type CommittedOffset as WireOffset,
 } from '../../gen/flotilla/v1/group_pb.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import type { DescribedMember } from '../coordinators/groups/operations/described-member.ts';
-import type { OffsetInput } from '../coordinators/groups/operations/group-input.ts';
-import type { JoinInput, MemberMessage } from '../coordinators/groups/operations/group-member.ts';
-import type { ListedGroup } from '../coordinators/groups/operations/groups.ts';
+import type { DescribedMember } from '../operations/groups/described-member.ts';
+import type { OffsetInput } from '../operations/groups/group-input.ts';
+import type { JoinInput, MemberMessage } from '../operations/groups/group-member.ts';
+import type { ListedGroup } from '../operations/groups/groups.ts';
 
 export function messageFromWire({ sequence, join, subscription, held, leave, computed }: MemberRequest): MemberMessage {
   return {

@@ -3,11 +3,11 @@
 import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { type StreamHandler, streamHandler, type UnaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
-import type { MemberProtocol } from '../coordinators/groups/operations/group-member.ts';
-import { positionsOf } from '../coordinators/groups/operations/group-positions.ts';
-import type { GroupOperations } from '../coordinators/groups/operations/groups.ts';
-import { problemOf } from '../coordinators/groups/operations/streams-members.ts';
 import type { BrokerContext } from '../operations/context.ts';
+import type { MemberProtocol } from '../operations/groups/group-member.ts';
+import { positionsOf } from '../operations/groups/group-positions.ts';
+import type { GroupOperations } from '../operations/groups/groups.ts';
+import { problemOf } from '../operations/groups/streams-members.ts';
 import { keysFromWire, listingToWire, memberToWire, offsetsFromWire, offsetToWire } from './group-wire.ts';
 import { MemberStream } from './member-stream.ts';
 import { operationHandler } from './operation-handler.ts';

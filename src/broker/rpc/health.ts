@@ -4,11 +4,13 @@
  */
 
 import { create } from '@bufbuild/protobuf';
-import type { BalancerReport } from '../../base/balancer-status.ts';
 import type { ConnectionUsage } from '../../base/connection-usage.ts';
 import { formatGroupName, METADATA_NAME } from '../../base/group-name.ts';
 import { METADATA_TOPIC_ID, type TopicId, topicIdToBytes } from '../../base/ids.ts';
 import { RELEASE } from '../../base/release.ts';
+import type { BalancerReport } from '../../contracts/balancer-status.ts';
+import { storeReport } from '../../features/backups/health.ts';
+import { ledMirrors, linkProblems } from '../../features/links/health.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import {
   DiskHealthSchema,
@@ -34,7 +36,6 @@ import type { DiskSpaceLevel, RaftHost } from '../../raft/types.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
-import { type HeldPartition, heldPartitions } from '../coordinators/transactions/operations/held-partitions.ts';
 import type { DiskMonitor } from '../maintenance/disk-monitor.ts';
 import type { Scrubber } from '../maintenance/scrubber.ts';
 import { controllerIds } from '../membership/controllers.ts';
@@ -42,9 +43,8 @@ import type { Readiness } from '../membership/readiness.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { flawsOf } from '../operations/health/flaws.ts';
 import { loadedTopics } from '../operations/health/led-load.ts';
-import { ledMirrors, linkProblems } from '../operations/health/links.ts';
 import { minInsyncOf, type ProblemKind, type ReplicaHealth, recoveredAlone, replicaHealth } from '../operations/health/replica-health.ts';
-import { storeReport } from '../operations/health/store.ts';
+import { type HeldPartition, heldPartitions } from '../operations/transactions/held-partitions.ts';
 import type { HotKeys } from '../partition/hot-keys.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import { balancerToWire } from './balancer.ts';

@@ -12,7 +12,7 @@ import {
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { RpcStream, StreamReceiver } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
-import type { GroupMember, MemberProtocol } from '../coordinators/groups/operations/group-member.ts';
+import type { GroupMember, MemberProtocol } from '../operations/groups/group-member.ts';
 import { keysToWire, messageFromWire, topicPartitions } from './group-wire.ts';
 
 export interface MemberStreamOptions {

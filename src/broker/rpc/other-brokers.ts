@@ -6,6 +6,13 @@ import { FlotillaError } from '../../base/errors.ts';
 import { formatGroupName } from '../../base/group-name.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { topicIdToBytes } from '../../base/ids.ts';
+import type { LimitPeer } from '../../features/queues/limits/protocol.ts';
+import type { CommandContext } from '../../features/queues/operations/commands.ts';
+import type { DeadLetterContext } from '../../features/queues/operations/dead-letter-topic.ts';
+import type { ExpiryContext } from '../../features/queues/operations/expiry.ts';
+import { remoteLimitPeer } from '../../features/queues/rpc/limits.ts';
+import { commandMethods, commandToWire, resultFromWire } from '../../features/queues/rpc/wire.ts';
+import type { TicksContext } from '../../features/schedules/operations/ticks.ts';
 import {
   Admin,
   DeleteRecordsRequestSchema,
@@ -30,17 +37,10 @@ import type { SchemasLeader } from '../coordinators/schemas/leader.ts';
 import type { TransactionPeer } from '../coordinators/transactions/peer.ts';
 import type { CallLimits } from '../operations/call.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
-import type { LimitPeer } from '../queues/limits/protocol.ts';
-import type { CommandContext } from '../queues/operations/commands.ts';
-import type { DeadLetterContext } from '../queues/operations/dead-letter-topic.ts';
-import type { ExpiryContext } from '../queues/operations/expiry.ts';
-import type { TicksContext } from '../queues/schedules/operations/ticks.ts';
 import type { PeerClocksOptions } from '../time/peer-clocks.ts';
 import { FORWARDED_HEADER } from './call.ts';
 import { settingFromWire } from './describe-configs.ts';
 import { assumedToWire, partitionsFromWire } from './describe-topic.ts';
-import { remoteLimitPeer } from './queue-limits.ts';
-import { commandMethods, commandToWire, resultFromWire } from './queue-wire.ts';
 import { remoteLeader } from './schemas.ts';
 import { TransactionLink } from './transaction-link.ts';
 import { fromWireError } from './wire.ts';

@@ -2,6 +2,7 @@
 import { create } from '@bufbuild/protobuf';
 import { formatGroupName } from '../../base/group-name.ts';
 import { topicIdToBytes } from '../../base/ids.ts';
+import type { Configuration, Member } from '../../entry/types.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import {
   DescribeReplicasResponseSchema,
@@ -16,7 +17,7 @@ import {
   RaftRole,
   RaftSnapshotSchema,
 } from '../../gen/flotilla/v1/raft_groups_pb.ts';
-import type { Configuration, Member, Role } from '../../raft/core/types.ts';
+import type { Role } from '../../raft/core/types.ts';
 import type { FollowerDescription, Membership, ReplicaDescription } from '../../raft/types.ts';
 import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';

@@ -10,8 +10,8 @@ import {
 } from '../../gen/flotilla/v1/transaction_pb.ts';
 import type { ProducerIdentity } from '../../record/marker.ts';
 import type { UnaryHandler } from '../../rpc/types.ts';
-import type { DescribedTransaction, ListPosition, TransactionOperations } from '../coordinators/transactions/operations/transactions.ts';
 import type { BrokerContext } from '../operations/context.ts';
+import type { DescribedTransaction, ListPosition, TransactionOperations } from '../operations/transactions/transactions.ts';
 import { operationHandler } from './operation-handler.ts';
 
 const { method } = Transactions;

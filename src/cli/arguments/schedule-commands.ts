@@ -1,7 +1,7 @@
 /** Defines the `schedule` commands for program.ts. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { durationUnits, numberOf } from '../../base/quantity.ts';
-import { MISSED_TICKS } from '../../base/schedules.ts';
+import { MISSED_TICKS } from '../../contracts/schedules.ts';
 import { type Choose, examples } from './choose.ts';
 import * as value from './options.ts';
 

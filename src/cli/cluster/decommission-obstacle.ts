@@ -1,8 +1,8 @@
 /** Asks the balancer why it cannot empty the brokers that are being decommissioned. */
 
 import { readBalancerStatus } from '../../admin/balancer-status.ts';
-import { describeBlockedMoves } from '../../base/blocked-moves.ts';
 import type { Admin, BrokerInfo } from '../../client/index.ts';
+import { describeBlockedMoves } from '../../contracts/blocked-moves.ts';
 import type { Call } from '../session.ts';
 
 /** Returns the reason and what is needed. Returns undefined if the replicas of `leaving` can move, or if that is not known. */

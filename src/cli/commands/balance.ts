@@ -3,8 +3,8 @@
 import { balanceInput, brokerLoads, keepsPin } from '../../admin/balance.ts';
 import { type Layout, readLayout } from '../../admin/layout.ts';
 import { preferredTransfers, transferAll } from '../../admin/preferred-leaders.ts';
-import { describeBlockedMoves } from '../../base/blocked-moves.ts';
-import { isBackgroundMove } from '../../base/move-reasons.ts';
+import { describeBlockedMoves } from '../../contracts/blocked-moves.ts';
+import { isBackgroundMove } from '../../contracts/move-reasons.ts';
 import { MIN_LOAD } from '../../controller/leader-spread.ts';
 import { planBalance } from '../../controller/planner/plans.ts';
 import type { PlannedMove } from '../../controller/planner/types.ts';

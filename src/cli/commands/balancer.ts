@@ -1,8 +1,9 @@
 /** `flotilla balancer status`: what the balancer is moving and why, and what it cannot repair. */
-import { describeBlockedMoves } from '../../base/blocked-moves.ts';
+
 import { percent } from '../../base/format-value.ts';
-import { describeMove } from '../../base/move-reasons.ts';
 import type { BalancerStatus, BrokerCapacity } from '../../client/index.ts';
+import { describeBlockedMoves } from '../../contracts/blocked-moves.ts';
+import { describeMove } from '../../contracts/move-reasons.ts';
 import { nameOf } from '../cluster/moves.ts';
 import { byteSize, count } from '../output/format.ts';
 import { table } from '../output/table.ts';

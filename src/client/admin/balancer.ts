@@ -1,6 +1,7 @@
 /** Reads the state of the balancer. */
-import type { BalancerReport } from '../../base/balancer-status.ts';
+
 import { FlotillaError } from '../../base/errors.ts';
+import type { BalancerReport } from '../../contracts/balancer-status.ts';
 import type { CallOptions } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { fetchClusterReport } from '../health/fetch-reports.ts';

@@ -1,7 +1,7 @@
 /** Starts, cancels and lists moves of replicas to other brokers. */
 
 import { create } from '@bufbuild/protobuf';
-import type { MoveReason } from '../../base/move-reasons.ts';
+import type { MoveReason } from '../../contracts/move-reasons.ts';
 import { Admin, ListReassignmentsRequestSchema, ReassignPartitionsRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import { type CallOptions, callAny } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';

@@ -2,8 +2,8 @@
 import { concurrently } from '../../base/concurrently.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { principalOf } from '../../base/principal-text.ts';
-import { MISSED_TICKS, type MissedTicks } from '../../base/schedules.ts';
 import { withTimeout } from '../../base/timeout.ts';
+import { MISSED_TICKS, type MissedTicks } from '../../contracts/schedules.ts';
 import { type DescribedSchedule, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
 import type { RecordHeader } from '../../record/types.ts';
 import { type CallOptions, callReads, shareDeadline } from '../cluster/calls.ts';

@@ -1,6 +1,6 @@
 /** Findings from the balancer's report: the repairs that are not possible. */
-import type { BlockedMoves } from '../../base/balancer-status.ts';
-import { describeBlockedMoves } from '../../base/blocked-moves.ts';
+import type { BlockedMoves } from '../../contracts/balancer-status.ts';
+import { describeBlockedMoves } from '../../contracts/blocked-moves.ts';
 import type { HealthFinding, Severity } from './findings.ts';
 import type { HealthView } from './view.ts';
 

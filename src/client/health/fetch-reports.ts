@@ -1,10 +1,10 @@
 /** Collects the health reports of all brokers. */
 
 import { create } from '@bufbuild/protobuf';
-import type { BalancerMode, BalancerReport, BalancerState, BlockCause } from '../../base/balancer-status.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
-import type { MoveReason } from '../../base/move-reasons.ts';
+import type { BalancerMode, BalancerReport, BalancerState, BlockCause } from '../../contracts/balancer-status.ts';
+import type { MoveReason } from '../../contracts/move-reasons.ts';
 import { Admin, ListReassignmentsRequestSchema, MetadataRequestSchema } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { BalancerReport as BalancerReportOnWire } from '../../gen/flotilla/v1/balancer_pb.ts';
 import type { BrokerNode } from '../../gen/flotilla/v1/common_pb.ts';

@@ -1,7 +1,8 @@
 /** The brokers' reports on themselves and their replicas, which are the input of a health assessment (health.ts). */
-import type { BalancerReport } from '../../base/balancer-status.ts';
+
 import type { ConnectionUsage } from '../../base/connection-usage.ts';
 import type { FlotillaError } from '../../base/errors.ts';
+import type { BalancerReport } from '../../contracts/balancer-status.ts';
 import type { LinkProblem } from '../../contracts/link-health.ts';
 import type { StoreReport } from '../../contracts/tiers.ts';
 import type { PartitionRecovery } from '../../gen/flotilla/v1/admin_pb.ts';

@@ -1,6 +1,7 @@
 /** Aggregates the brokers' reports in one pass. The findings of an assessment are derived from the result. */
-import type { BalancerReport } from '../../base/balancer-status.ts';
+
 import { FlotillaError } from '../../base/errors.ts';
+import type { BalancerReport } from '../../contracts/balancer-status.ts';
 import { Tally } from './findings.ts';
 import { metadataHealth, type PartitionHealth, type PartitionStatus, partitionHealths, type Reports, reportsOf } from './partitions.ts';
 import type { BrokerReport, BrokerReportResult, ClusterReport, DiskReport } from './reports.ts';

@@ -2,7 +2,7 @@
 
 import { h } from 'preact';
 import { isSystemTopic } from '../../base/internal-topics.ts';
-import { describeMove } from '../../base/move-reasons.ts';
+import { describeMove } from '../../contracts/move-reasons.ts';
 import type { Election, ReassignmentList, ReplicaPlan } from '../../http/api/admin/replicas.ts';
 import { href } from '../frame/address.ts';
 import { api } from '../frame/api.ts';

@@ -2,10 +2,11 @@
  * Runs the balancer on the active controller. Each review is one pass over the cluster that plans the next replica moves, which are then
  * committed.
  */
-import { type BalancerMode, type BalancerReport, type BlockedMoves, DEFAULT_BALANCER_MODE } from '../../base/balancer-status.ts';
+
 import { runInSlices } from '../../base/effort.ts';
 import type { Environment, Logger } from '../../base/environment.ts';
 import type { BrokerId } from '../../base/ids.ts';
+import { type BalancerMode, type BalancerReport, type BlockedMoves, DEFAULT_BALANCER_MODE } from '../../contracts/balancer-status.ts';
 import { acceptsReplicas, isRetiring, type MetadataImage } from '../../metadata/image.ts';
 import type { MetadataRecord } from '../../metadata/records.ts';
 import type { BrokerSessions } from '../sessions.ts';

@@ -1,7 +1,8 @@
 /** Works out how full each broker is, from the metadata and the brokers' reports. */
-import type { BrokerCapacity, DiskUsage } from '../../base/balancer-status.ts';
+
 import { Effort, type Sliced } from '../../base/effort.ts';
 import type { BrokerId } from '../../base/ids.ts';
+import type { BrokerCapacity, DiskUsage } from '../../contracts/balancer-status.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import { isLost, wantedReplicas } from '../reassignment.ts';
 import type { LimitsOf } from '../topics.ts';

@@ -2,9 +2,10 @@
  * One planning pass of the balancer, called a review. It collects the cluster's state, plans the next few replica moves, and describes the
  * outcome. It has no side effects.
  */
-import type { BalancerMode, BalancerReport, BalancerState, BlockedMoves } from '../../base/balancer-status.ts';
+
 import type { Sliced } from '../../base/effort.ts';
 import type { BrokerId } from '../../base/ids.ts';
+import type { BalancerMode, BalancerReport, BalancerState, BlockedMoves } from '../../contracts/balancer-status.ts';
 import { isRetiring, type MetadataImage } from '../../metadata/image.ts';
 import { Obstacles } from '../planner/obstacles.ts';
 import { type NextMovesOptions, planNextMoves } from '../planner/plans.ts';

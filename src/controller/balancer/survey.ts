@@ -1,11 +1,11 @@
 /** Turns the metadata and the brokers' reports into the planner's input, and counts the moves in progress. */
 
-import type { BalancerMode, BrokerCapacity } from '../../base/balancer-status.ts';
 import { Effort, type Sliced } from '../../base/effort.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { isInternal } from '../../base/internal-topics.ts';
 import { leaderRacksOf } from '../../base/leader-racks.ts';
-import { isBackgroundMove, type MoveReason } from '../../base/move-reasons.ts';
+import type { BalancerMode, BrokerCapacity } from '../../contracts/balancer-status.ts';
+import { isBackgroundMove, type MoveReason } from '../../contracts/move-reasons.ts';
 import {
   acceptsReplicas,
   type BrokerRegistration,

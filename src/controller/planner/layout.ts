@@ -1,11 +1,11 @@
 /** The planner's working copy of the cluster. */
 import { assert, must } from '../../base/assert.ts';
-import type { DiskUsage } from '../../base/balancer-status.ts';
 import { Effort, type Sliced } from '../../base/effort.ts';
 import { domainsOf, sharedDomainCount } from '../../base/failure-domains.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import { rackRank } from '../../base/leader-racks.ts';
-import type { MoveReason } from '../../base/move-reasons.ts';
+import type { DiskUsage } from '../../contracts/balancer-status.ts';
+import type { MoveReason } from '../../contracts/move-reasons.ts';
 import { compareDestinations, type Destination, type DiskState, FULL_DISK, fillOf, occupy } from './rules.ts';
 import type { PlannedMove, PlannerBroker, PlannerPartition } from './types.ts';
 

@@ -1,7 +1,8 @@
 /** Collects the moves that are needed but not possible, and works out what the cluster lacks for them. */
-import type { BlockCause, BlockedMoves, SpaceNeed } from '../../base/balancer-status.ts';
+
 import { formatGroupName } from '../../base/group-name.ts';
-import type { MoveReason } from '../../base/move-reasons.ts';
+import type { BlockCause, BlockedMoves, SpaceNeed } from '../../contracts/balancer-status.ts';
+import type { MoveReason } from '../../contracts/move-reasons.ts';
 import { type LayoutBroker, type LayoutPartition, othersOf } from './layout.ts';
 import { BALANCE_FILL_LIMIT, compareDestinations, type DiskState, REPAIR_FILL_LIMIT } from './rules.ts';
 import type { PlannerPartition } from './types.ts';

@@ -3,10 +3,10 @@
  * lost replicas, spreading them, relieving full disks, and evening out the brokers.
  */
 
-import type { BlockedMoves } from '../../base/balancer-status.ts';
-import { describeBlockedMoves } from '../../base/blocked-moves.ts';
 import { runToEnd, type Sliced } from '../../base/effort.ts';
 import { FlotillaError } from '../../base/errors.ts';
+import type { BlockedMoves } from '../../contracts/balancer-status.ts';
+import { describeBlockedMoves } from '../../contracts/blocked-moves.ts';
 import { DiskShares } from './disk-shares.ts';
 import { areCountsUneven, evenCounts } from './even-counts.ts';
 import { evenDisks, swapReplicas, USAGE_GAP_TO_BEGIN, USAGE_GAP_TO_END } from './even-disks.ts';

@@ -5,7 +5,7 @@
 
 import type { Sliced } from '../../base/effort.ts';
 import { mayHold } from '../../base/failure-domains.ts';
-import type { MoveReason } from '../../base/move-reasons.ts';
+import type { MoveReason } from '../../contracts/move-reasons.ts';
 import { bestDestination, type Layout, type LayoutBroker, type LayoutPartition, othersOf } from './layout.ts';
 import type { Obstacles } from './obstacles.ts';
 import { compareDestinations, fitsRepair, keepsSpread } from './rules.ts';

@@ -1,8 +1,9 @@
 /** The input and output types of the planner, which decides on which brokers replicas go. */
-import type { DiskUsage } from '../../base/balancer-status.ts';
+
 import type { Location } from '../../base/failure-domains.ts';
 import type { BrokerId } from '../../base/ids.ts';
-import type { MoveReason } from '../../base/move-reasons.ts';
+import type { DiskUsage } from '../../contracts/balancer-status.ts';
+import type { MoveReason } from '../../contracts/move-reasons.ts';
 
 /** What a broker can hold. A limit that is not known restricts nothing. */
 export interface BrokerLimits {

@@ -1,8 +1,8 @@
 /** ConsumerGroupDescribe: describes groups with KIP-848 members, which include members that use Flotilla's SDK. */
 import { FlotillaError } from '../../base/errors.ts';
-import { checkNamedGroup } from '../../broker/coordinators/groups/operations/group-input.ts';
-import type { DescribedGroup } from '../../broker/coordinators/groups/operations/groups.ts';
-import { byNamedTopic } from '../../broker/coordinators/groups/operations/named-partitions.ts';
+import { checkNamedGroup } from '../../broker/operations/groups/group-input.ts';
+import type { DescribedGroup } from '../../broker/operations/groups/groups.ts';
+import { byNamedTopic } from '../../broker/operations/groups/named-partitions.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { AUTHORIZED_OPERATIONS_OMITTED, authorizedOperations } from '../authorized-operations.ts';
 import { groupError, toGroupError } from '../groups/errors.ts';

@@ -1,6 +1,6 @@
 /** ConsumerGroupHeartbeat: a KIP-848 member reports its changes and receives its assignment. */
 import type { TopicId } from '../../base/ids.ts';
-import { byTopic, partitionKey } from '../../broker/coordinators/groups/operations/named-partitions.ts';
+import { byTopic, partitionKey } from '../../broker/operations/groups/named-partitions.ts';
 import { defineApi } from '../api.ts';
 import { toGroupError } from '../groups/errors.ts';
 import type { PartitionKey } from '../groups/partitions.ts';

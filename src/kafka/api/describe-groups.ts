@@ -1,6 +1,6 @@
 /** DescribeGroups: describes classic-protocol groups and empty consumer groups. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { DescribedGroup } from '../../broker/coordinators/groups/operations/groups.ts';
+import type { DescribedGroup } from '../../broker/operations/groups/groups.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { AUTHORIZED_OPERATIONS_OMITTED, authorizedOperations } from '../authorized-operations.ts';
 import { groupError, toGroupError } from '../groups/errors.ts';

@@ -1,6 +1,6 @@
 /** DescribeShareGroupOffsets: where share groups start in each partition, and how many records they have left. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { CommandResult } from '../../broker/queues/operations/commands.ts';
+import type { CommandResult } from '../../features/queues/operations/commands.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
 import { groupError, toGroupError } from '../groups/errors.ts';

@@ -2,7 +2,7 @@
  * JoinGroup: a classic-protocol member joins, and waits for all other members to join. The response can take as long as their rebalance
  * timeout.
  */
-import { MemberIdRequiredError } from '../../broker/coordinators/groups/operations/classic-groups.ts';
+import { MemberIdRequiredError } from '../../broker/operations/groups/classic-groups.ts';
 import { defineApi } from '../api.ts';
 import { groupError, toGroupError } from '../groups/errors.ts';
 import { boolean, bytes, int16, int32, string } from '../wire/primitives.ts';

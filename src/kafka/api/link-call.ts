@@ -2,7 +2,7 @@
  * LinkCall: a request from another Flotilla cluster that mirrors this one through a cluster link. It is not one of Kafka's APIs.
  * proto/flotilla/v1/link.proto defines the contents of its request and response.
  */
-import { answerSourceCall } from '../../broker/links/operations/source-calls.ts';
+import { answerSourceCall } from '../../features/links/controller/source-calls.ts';
 import { defineApi } from '../api.ts';
 import { outcomeOf } from '../errors.ts';
 import { bytes, int16, int32, string } from '../wire/primitives.ts';

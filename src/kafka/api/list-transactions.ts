@@ -1,6 +1,6 @@
 /** ListTransactions: the transactional ids that this broker coordinates. */
 import { ErrorCodes } from '../../base/errors.ts';
-import { transactionFilter } from '../../broker/coordinators/transactions/operations/transaction-filter.ts';
+import { transactionFilter } from '../../broker/operations/transactions/transaction-filter.ts';
 import { defineApi } from '../api.ts';
 import { NO_ERROR } from '../errors.ts';
 import { coordinatorCall } from '../transactions/coordinator-call.ts';

@@ -1,6 +1,6 @@
 /** OffsetFetch: returns the committed offsets of groups. */
-import type { GroupOperations } from '../../broker/coordinators/groups/operations/groups.ts';
-import { byNamedTopic } from '../../broker/coordinators/groups/operations/named-partitions.ts';
+import type { GroupOperations } from '../../broker/operations/groups/groups.ts';
+import { byNamedTopic } from '../../broker/operations/groups/named-partitions.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { groupError, toGroupError } from '../groups/errors.ts';
 import { refusedTopics, requestedPartition, UNKNOWN_TOPIC_ID, unknownPartition } from '../groups/partitions.ts';

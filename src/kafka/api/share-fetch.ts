@@ -4,7 +4,7 @@ import type { TopicId } from '../../base/ids.ts';
 import { pause } from '../../base/pause.ts';
 import { readableBytes } from '../../broker/access/quotas/throttle.ts';
 import { MAX_FETCH_BYTES, MEMORY_CHECK_MS, SHORT_FETCH_BYTES } from '../../broker/operations/fetch/fetch.ts';
-import type { Delivery, Queue, QueuePartition, Worker } from '../../broker/queues/operations/deliveries.ts';
+import type { Delivery, Queue, QueuePartition, Worker } from '../../features/queues/operations/deliveries.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { leaderIdAndEpoch, NamedLeaders, nodeEndpoints } from '../leaders.ts';
 import { type AcknowledgeResult, acknowledge, acknowledgedTopics, partitionsOf } from '../share/acknowledgements.ts';

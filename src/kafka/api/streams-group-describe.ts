@@ -5,7 +5,7 @@ import {
   type StreamsGroup,
   type StreamsMember,
   taskIdsOf,
-} from '../../broker/coordinators/groups/operations/streams-groups.ts';
+} from '../../broker/operations/groups/streams-groups.ts';
 import { defineApi, type KafkaCall } from '../api.ts';
 import { AUTHORIZED_OPERATIONS_OMITTED, authorizedOperations } from '../authorized-operations.ts';
 import { groupError, toGroupError } from '../groups/errors.ts';

@@ -1,5 +1,5 @@
 /** StreamsGroupHeartbeat: a thread of Kafka Streams reports its topology and its tasks, and receives its assignment (KIP-1071). */
-import { type StreamsStatus, taskIdsOf } from '../../broker/coordinators/groups/operations/streams-groups.ts';
+import { type StreamsStatus, taskIdsOf } from '../../broker/operations/groups/streams-groups.ts';
 import { defineApi } from '../api.ts';
 import { toGroupError } from '../groups/errors.ts';
 import { endpoint, internalTopics, pairs, taskIds, taskOffsets } from '../groups/streams-shapes.ts';

@@ -1,5 +1,5 @@
 /** Reads what the source's brokers know about themselves: their settings, and the transactions that they coordinate. */
-import type { ItemOutcome, SourceSetting } from '../../broker/links/mirrors/source.ts';
+import type { ItemOutcome, SourceSetting } from '../../features/links/mirrors/source.ts';
 import { describeConfigs } from '../api/describe-configs.ts';
 import { listTransactions } from '../api/list-transactions.ts';
 import { NO_ERROR } from '../errors.ts';

@@ -2,7 +2,7 @@
 import { abortable } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
-import type { ItemOutcome } from '../../broker/links/mirrors/source.ts';
+import type { ItemOutcome } from '../../features/links/mirrors/source.ts';
 import { findCoordinator } from '../api/find-coordinator.ts';
 import { NO_ERROR } from '../errors.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';

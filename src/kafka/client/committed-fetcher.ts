@@ -1,5 +1,5 @@
 /** Fetches only committed records, as a consumer does. The Kafka connector uses it. Links copy whole logs with fetcher.ts instead. */
-import type { FetchPosition, ItemOutcome } from '../../broker/links/mirrors/source.ts';
+import type { FetchPosition, ItemOutcome } from '../../features/links/mirrors/source.ts';
 import { fetch } from '../api/fetch.ts';
 import { NO_ERROR } from '../errors.ts';
 import type { SourceCluster } from './cluster.ts';

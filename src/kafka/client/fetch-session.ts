@@ -1,6 +1,6 @@
 /** The client's side of a fetch session (KIP-227), in which requests and responses list only the partitions that have changed. */
 import { FlotillaError } from '../../base/errors.ts';
-import type { FetchedPartition, FetchPosition } from '../../broker/links/mirrors/source.ts';
+import type { FetchedPartition, FetchPosition } from '../../features/links/mirrors/source.ts';
 import type { fetch } from '../api/fetch.ts';
 import { NO_ERROR } from '../errors.ts';
 import { NO_SESSION } from '../fetch-session.ts';

@@ -1,7 +1,7 @@
 /** Fetches record batches for a cluster link from one broker of its source cluster, on a dedicated connection. */
 import { abortable } from '../../base/abort.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { FetchedPartition, FetchLimits, FetchPosition, SourceFetcher } from '../../broker/links/mirrors/source.ts';
+import type { FetchedPartition, FetchLimits, FetchPosition, SourceFetcher } from '../../features/links/mirrors/source.ts';
 import { fetch } from '../api/fetch.ts';
 import type { SourceCluster } from './cluster.ts';
 import type { Connection } from './connection.ts';

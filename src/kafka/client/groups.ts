@@ -1,7 +1,7 @@
 /** Reads the consumer groups and committed offsets of the cluster that a link copies from. */
 import { FlotillaError } from '../../base/errors.ts';
 import { OFFSETS_TOPIC } from '../../base/internal-topics.ts';
-import type { GroupQuery, ItemOutcome, SourceGroup, SourceGroups, SourceOffset } from '../../broker/links/mirrors/source.ts';
+import type { GroupQuery, ItemOutcome, SourceGroup, SourceGroups, SourceOffset } from '../../features/links/mirrors/source.ts';
 import { describeCluster } from '../api/describe-cluster.ts';
 import { describeGroups } from '../api/describe-groups.ts';
 import { listGroups } from '../api/list-groups.ts';

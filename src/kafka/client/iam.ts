@@ -2,9 +2,10 @@
  * Creates the tokens with which a cluster link logs in to Amazon MSK through IAM. They are signed with the link's access key or with the
  * broker's own AWS identity, and either of the two may first assume a role.
  */
-import { forbiddenPart, isAwsRegion } from '../../base/aws-limits.ts';
+
 import { type AccessKey, mskRegion, readJaas } from '../../base/kafka-logins.ts';
 import { TokenCache } from '../../base/token-cache.ts';
+import { forbiddenPart, isAwsRegion } from '../../contracts/aws-limits.ts';
 import type { AwsRole, SourcePlatform } from './platform.ts';
 import { invalidConfig, JAAS, MAX_CREDENTIAL_AGE_MS, type SettingValues, type SourceSettings } from './settings.ts';
 import { isPubliclyVerified } from './tls.ts';

@@ -3,11 +3,11 @@
  * Node, and test/links in the simulator.
  */
 
-import type { AwsLimits } from '../../base/aws-limits.ts';
 import type { Cryptography } from '../../base/cryptography.ts';
 import type { Environment } from '../../base/environment.ts';
 import type { AccessKey } from '../../base/kafka-logins.ts';
 import type { Expiring } from '../../base/token-cache.ts';
+import type { AwsLimits } from '../../contracts/aws-limits.ts';
 import type { Dial } from './transport.ts';
 
 /**

@@ -1,5 +1,5 @@
 /** Reads the start offsets of the share groups in the cluster that a link copies from. */
-import type { ItemOutcome, ShareStart, SourceGroup } from '../../broker/links/mirrors/source.ts';
+import type { ItemOutcome, ShareStart, SourceGroup } from '../../features/links/mirrors/source.ts';
 import { describeShareGroupOffsets } from '../api/describe-share-group-offsets.ts';
 import { NO_ERROR } from '../errors.ts';
 import type { Read } from '../wire/codec.ts';

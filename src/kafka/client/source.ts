@@ -1,5 +1,5 @@
 /** Implements a cluster link's access to its source cluster, using Kafka's protocol. */
-import type { LinkSource, OpenSource } from '../../broker/links/mirrors/source.ts';
+import type { LinkSource, OpenSource } from '../../features/links/mirrors/source.ts';
 import { linkCall } from '../api/link-call.ts';
 import { readAcls, readQuotaEntities, readUsers } from './access.ts';
 import { readBrokerConfigs, readTransactionProducers } from './brokers.ts';

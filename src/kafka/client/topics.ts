@@ -1,4 +1,6 @@
 /** Reads the topics of the cluster that a link copies from: their leaders, their start and end offsets, and their settings. */
+
+import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../broker/partition/partition.ts';
 import type {
   EpochEnd,
   EpochQuery,
@@ -8,8 +10,7 @@ import type {
   SourcePartition,
   SourceSetting,
   SourceTopic,
-} from '../../broker/links/mirrors/source.ts';
-import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP } from '../../broker/partition/partition.ts';
+} from '../../features/links/mirrors/source.ts';
 import { describeConfigs } from '../api/describe-configs.ts';
 import { listOffsets } from '../api/list-offsets.ts';
 import { metadata } from '../api/metadata.ts';

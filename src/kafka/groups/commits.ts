@@ -1,6 +1,6 @@
 /** What OffsetCommit and TxnOffsetCommit share: the offsets of a request, and an error code for each. */
-import type { ClassicCommitInput } from '../../broker/coordinators/groups/operations/classic-groups.ts';
-import { metadataRefusal } from '../../broker/coordinators/groups/operations/group-input.ts';
+import type { ClassicCommitInput } from '../../broker/operations/groups/classic-groups.ts';
+import { metadataRefusal } from '../../broker/operations/groups/group-input.ts';
 import type { KafkaCall } from '../api.ts';
 import { type KafkaError, kafkaError, NO_ERROR } from '../errors.ts';
 import { type RequestedTopic, refusedTopics, requestedPartition, unknownPartition } from './partitions.ts';

@@ -1,7 +1,7 @@
 /** Topics in group requests. Older versions use names, and newer versions use ids. */
 import type { TopicId } from '../../base/ids.ts';
 import type { Action } from '../../broker/access/authorization/actions.ts';
-import { keyOf } from '../../broker/coordinators/groups/operations/named-partitions.ts';
+import { keyOf } from '../../broker/operations/groups/named-partitions.ts';
 import type { KafkaCall } from '../api.ts';
 import { NO_UUID } from '../wire/primitives.ts';
 

@@ -1,7 +1,7 @@
 /** Groups as Kafka clients see them. */
 
-import type { ListedGroup } from '../../broker/coordinators/groups/operations/groups.ts';
-import type { ShareGroup } from '../../broker/queues/operations/share-groups.ts';
+import type { ListedGroup } from '../../broker/operations/groups/groups.ts';
+import type { ShareGroup } from '../../features/queues/operations/share-groups.ts';
 
 export type GroupType = 'classic' | 'consumer' | 'streams';
 

@@ -1,8 +1,8 @@
 /** The acknowledgements in ShareFetch and ShareAcknowledge. Those of a partition are applied together or not at all. */
 import { FlotillaError } from '../../base/errors.ts';
 import type { TopicId } from '../../base/ids.ts';
-import type { HeldLock } from '../../broker/queues/locks.ts';
-import type { Outcome, Queue, QueuePartition, Worker } from '../../broker/queues/operations/deliveries.ts';
+import type { HeldLock } from '../../features/queues/locks.ts';
+import type { Outcome, Queue, QueuePartition, Worker } from '../../features/queues/operations/deliveries.ts';
 import type { KafkaCall } from '../api.ts';
 import type { Read } from '../wire/codec.ts';
 import { int8, int32, int64, uuid } from '../wire/primitives.ts';

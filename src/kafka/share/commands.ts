@@ -3,7 +3,7 @@
 import { Cost } from '../../base/budget.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { partitionCount } from '../../broker/operations/topics/topics.ts';
-import type { CommandResult, QueueCommand } from '../../broker/queues/operations/commands.ts';
+import type { CommandResult, QueueCommand } from '../../features/queues/operations/commands.ts';
 import type { KafkaCall } from '../api.ts';
 import { NO_UUID } from '../wire/primitives.ts';
 

@@ -1,7 +1,7 @@
 /** The parts that the responses of ShareFetch and ShareAcknowledge share. */
 import { ErrorCodes, type FlotillaError } from '../../base/errors.ts';
 import { MirrorError } from '../../broker/partition/mirror-rules.ts';
-import type { QueuePartition } from '../../broker/queues/operations/deliveries.ts';
+import type { QueuePartition } from '../../features/queues/operations/deliveries.ts';
 import type { KafkaCall } from '../api.ts';
 import { kafkaError, NO_ERROR } from '../errors.ts';
 import type { NamedLeaders } from '../leaders.ts';

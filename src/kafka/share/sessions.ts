@@ -6,7 +6,7 @@ import { onAbort } from '../../base/abort.ts';
 import { byIdentity } from '../../base/cache.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
-import { MAX_HOLDER_LENGTH, type Outcome, type Queue, type QueuePartition } from '../../broker/queues/operations/deliveries.ts';
+import { MAX_HOLDER_LENGTH, type Outcome, type Queue, type QueuePartition } from '../../features/queues/operations/deliveries.ts';
 import type { KafkaCall } from '../api.ts';
 import type { SessionSlots } from '../fetch-session.ts';
 

@@ -1,5 +1,5 @@
 /** Kafka's names for the states of a transaction. */
-import type { TransactionState } from '../../broker/coordinators/transactions/operations/transactions.ts';
+import type { TransactionState } from '../../broker/operations/transactions/transactions.ts';
 
 export const stateNames: Readonly<Record<TransactionState, string>> = {
   empty: 'Empty',

@@ -15,7 +15,7 @@
  */
 import { must } from '../../base/assert.ts';
 import { copyOf } from '../../base/bytes.ts';
-import { MISSED_TICKS, type MissedTicks } from '../../base/schedules.ts';
+import { MISSED_TICKS, type MissedTicks } from '../../contracts/schedules.ts';
 import type { BodyCodecs, ByteReader, ByteWriter } from '../../rsm/codec.ts';
 
 /** When a schedule ticks: by a cron expression or at a fixed interval. Either `cron` is empty, or `everyMs` is 0. */

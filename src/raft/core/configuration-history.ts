@@ -1,9 +1,9 @@
 import { must } from '../../base/assert.ts';
 import type { ReplicaId } from '../../base/ids.ts';
-import { decodeConfiguration } from './configuration.ts';
-import { type Entry, EntryKind } from './entry.ts';
+import { decodeConfiguration } from '../../entry/configuration.ts';
+import { type Entry, EntryKind } from '../../entry/entry.ts';
+import type { Configuration } from '../../entry/types.ts';
 import { isVoter } from './membership.ts';
-import type { Configuration } from './types.ts';
 
 /** A configuration, and the log index from which it is in force. */
 export interface EffectiveConfiguration {

@@ -2,7 +2,7 @@
  * Remembers the terms, offsets and chain hashes of the entries that most recently left memory, so that replicas can still compare their
  * logs at those indexes (divergence.ts).
  */
-import type { LogPosition } from './types.ts';
+import type { LogPosition } from '../../entry/types.ts';
 
 /** How many positions are kept at least. The list grows to twice this, and then drops its older half. */
 const KEPT = 1024;

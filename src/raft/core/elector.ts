@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { ReplicaId } from '../../base/ids.ts';
+import type { Configuration } from '../../entry/types.ts';
 import { Campaign, ElectionTimer, type SentMessage, voteRequests, voteResponse } from './election.ts';
 import type { Follower } from './follower.ts';
 import type { RaftLog } from './log.ts';
@@ -7,7 +8,7 @@ import type { NextReady } from './next-ready.ts';
 import type { PersistQueue } from './persistence.ts';
 import type { Pull } from './pull.ts';
 import { Quorum } from './quorum.ts';
-import type { Configuration, PullResponse, RaftOptions, Role, VoteRequest, VoteResponse } from './types.ts';
+import type { PullResponse, RaftOptions, Role, VoteRequest, VoteResponse } from './types.ts';
 
 /** A replica's part in elections. It keeps the current term and vote, tracks the leader, votes and campaigns. */
 export class Elector {

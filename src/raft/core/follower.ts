@@ -1,11 +1,12 @@
 import type { ReplicaId } from '../../base/ids.ts';
-import { continuesChain, isWellFormed } from './append-check.ts';
+import { continuesChain, isWellFormed } from '../../entry/append-check.ts';
+import type { Entry } from '../../entry/entry.ts';
+import type { LogPosition } from '../../entry/types.ts';
 import { checkAt, isSame } from './divergence.ts';
-import type { Entry } from './entry.ts';
 import type { RaftLog } from './log.ts';
 import type { NextReady } from './next-ready.ts';
 import type { PersistQueue } from './persistence.ts';
-import type { AppendRequest, AppendResponse, HeartbeatRequest, LogCheck, LogPosition } from './types.ts';
+import type { AppendRequest, AppendResponse, HeartbeatRequest, LogCheck } from './types.ts';
 
 /**
  * When a leader's entries do not continue this log, the replica waits for the leader to find out which of the two logs is damaged. It stops

@@ -1,10 +1,11 @@
 import { assert } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { ReplicaId } from '../../base/ids.ts';
-import { membersOf } from './configuration.ts';
+import { entrySize } from '../../entry/codec.ts';
+import { membersOf } from '../../entry/configuration.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../entry/entry.ts';
+import type { Configuration, Proposal } from '../../entry/types.ts';
 import { DivergenceDetector } from './divergence.ts';
-import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from './entry.ts';
-import { entrySize } from './entry-codec.ts';
 import { UNNUMBERED } from './lane.ts';
 import type { RaftLog } from './log.ts';
 import type { NextReady } from './next-ready.ts';
@@ -12,7 +13,7 @@ import { Progress } from './progress.ts';
 import { hasLanesToMajority, type QuiescenceMode, QuiescenceTimer } from './quiescence.ts';
 import { Quorum } from './quorum.ts';
 import { ReadRounds } from './read-index.ts';
-import type { AppendResponse, Configuration, HeartbeatRequest, HeartbeatResponse, LogCheck, Proposal, RaftOptions } from './types.ts';
+import type { AppendResponse, HeartbeatRequest, HeartbeatResponse, LogCheck, RaftOptions } from './types.ts';
 
 /** The size limit for one read from segments for a follower. */
 const MAX_READ_BYTES = 4 * 1024 * 1024;

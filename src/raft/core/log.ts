@@ -1,11 +1,11 @@
 import { assert } from '../../base/assert.ts';
 import type { ReplicaId } from '../../base/ids.ts';
+import { entrySize } from '../../entry/codec.ts';
+import type { Entry } from '../../entry/entry.ts';
+import type { Configuration, InitialLog, LogPosition } from '../../entry/types.ts';
 import { ConfigurationHistory, type EffectiveConfiguration } from './configuration-history.ts';
 import { EarlierPositions } from './earlier-positions.ts';
-import type { Entry } from './entry.ts';
-import { entrySize } from './entry-codec.ts';
 import { TermTable } from './term-table.ts';
-import type { Configuration, InitialLog, LogPosition } from './types.ts';
 
 const DEFAULT_WINDOW_BYTES = 16 * 1024 * 1024;
 

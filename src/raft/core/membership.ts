@@ -5,8 +5,8 @@
  */
 import { FlotillaError } from '../../base/errors.ts';
 import type { ReplicaId } from '../../base/ids.ts';
-import { membersOf } from './configuration.ts';
-import type { Configuration, Member } from './types.ts';
+import { membersOf } from '../../entry/configuration.ts';
+import type { Configuration, Member } from '../../entry/types.ts';
 
 /** The desired members of a group. */
 export interface Members {

@@ -1,7 +1,8 @@
 import { assert } from '../../base/assert.ts';
 import type { ReplicaId } from '../../base/ids.ts';
+import type { HardState } from '../../entry/types.ts';
 import type { RaftLog } from './log.ts';
-import type { HardState, PersistUnit } from './types.ts';
+import type { PersistUnit } from './types.ts';
 
 /** A write to the write-ahead log (a PersistUnit) that the host has not completed yet, and the state that it will make durable. */
 interface PendingUnit {

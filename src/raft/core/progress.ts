@@ -1,6 +1,6 @@
 import type { BrokerId, ReplicaId } from '../../base/ids.ts';
+import type { Member } from '../../entry/types.ts';
 import { isPending, type LaneState } from './lane.ts';
-import type { Member } from './types.ts';
 
 /**
  * A follower counts as *silent* after this many unanswered heartbeats. Usually its replica is not open yet, or its broker is unreachable.

@@ -1,6 +1,6 @@
 import type { ReplicaId } from '../../base/ids.ts';
-import { isWellFormed } from './append-check.ts';
-import type { Entry } from './entry.ts';
+import { isWellFormed } from '../../entry/append-check.ts';
+import type { Entry } from '../../entry/entry.ts';
 import type { RaftLog } from './log.ts';
 import type { NextReady } from './next-ready.ts';
 import type { PullRequest, PullResponse, RaftOptions } from './types.ts';

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { ReplicaId } from '../../base/ids.ts';
-import type { Configuration, Member } from './types.ts';
+import type { Configuration, Member } from '../../entry/types.ts';
 
 export type VoteResult = 'won' | 'lost' | 'pending';
 

@@ -1,11 +1,12 @@
 import { assert, unreachable } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { ReplicaId } from '../../base/ids.ts';
-import { proposalOf } from './configuration.ts';
+import { entryOf } from '../../entry/codec.ts';
+import { proposalOf } from '../../entry/configuration.ts';
+import { type Entry, EntryKind } from '../../entry/entry.ts';
+import type { Configuration, Proposal } from '../../entry/types.ts';
 import { voteRejection } from './election.ts';
 import { Elector } from './elector.ts';
-import { type Entry, EntryKind } from './entry.ts';
-import { entryOf } from './entry-codec.ts';
 import { Follower } from './follower.ts';
 import { Leader, NOOP } from './leader.ts';
 import { RaftLog } from './log.ts';
@@ -16,7 +17,7 @@ import type { FollowerProgress } from './progress.ts';
 import { Pull } from './pull.ts';
 import type { QuiescenceMode } from './quiescence.ts';
 import { SoftStateTracker } from './soft-state.ts';
-import type { Configuration, HeartbeatRequest, LogCheck, Message, Proposal, RaftOptions, Ready, Role } from './types.ts';
+import type { HeartbeatRequest, LogCheck, Message, RaftOptions, Ready, Role } from './types.ts';
 
 /**
  * One replica of one Raft group, as a pure state machine. It follows Ongaro's paper and thesis, and is structured like etcd's

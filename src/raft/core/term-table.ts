@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import type { TermStart } from './types.ts';
+import type { TermStart } from '../../entry/types.ts';
 
 /** The first index of each term in a log. It gives the term of any entry without reading the entry. Even a long log has few terms. */
 export class TermTable {

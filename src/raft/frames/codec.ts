@@ -51,8 +51,8 @@ import { FlotillaError } from '../../base/errors.ts';
 import { GROUP_KEY_BYTES, type GroupKey, type ReplicaId, readGroupKey, writeGroupKey } from '../../base/ids.ts';
 import { appended, NONE } from '../../base/lists.ts';
 import { transientBytes } from '../../base/slab.ts';
-import { ENTRY_HEADER_BYTES, type Entry } from '../core/entry.ts';
-import { decodeEntry, entrySize } from '../core/entry-codec.ts';
+import { decodeEntry, entrySize } from '../../entry/codec.ts';
+import { ENTRY_HEADER_BYTES, type Entry } from '../../entry/entry.ts';
 import type { AppendRequest, AppendResponse, HeartbeatRequest, LogCheck, Message, PullResponse } from '../core/types.ts';
 
 /**

@@ -4,7 +4,7 @@
  */
 import { forgetOldest } from '../../base/cache.ts';
 import { type BrokerId, type GroupKey, METADATA_GROUP } from '../../base/ids.ts';
-import { type Entry, EntryKind } from '../core/entry.ts';
+import { type Entry, EntryKind } from '../../entry/entry.ts';
 import type { Message } from '../core/types.ts';
 import type { RaftReplica } from '../replica/replica.ts';
 import type { GroupMessage } from './codec.ts';

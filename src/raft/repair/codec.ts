@@ -22,8 +22,8 @@
 import { readUint32, readUint64, writeInt32, writeInt64 } from '../../base/big-endian.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type GroupKey, type ReplicaId, readGroupKey, writeGroupKey } from '../../base/ids.ts';
-import type { Entry } from '../core/entry.ts';
-import { decodeEntry, entrySize } from '../core/entry-codec.ts';
+import { decodeEntry, entrySize } from '../../entry/codec.ts';
+import type { Entry } from '../../entry/entry.ts';
 
 export const REPAIR_MAGIC = 0xfa;
 const VERSION = 1;

@@ -2,8 +2,8 @@
 import type { Environment, Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type BrokerId, formatGroupKey, type GroupKey, type ReplicaId } from '../../base/ids.ts';
-import type { Entry } from '../core/entry.ts';
-import type { Member } from '../core/types.ts';
+import type { Entry } from '../../entry/entry.ts';
+import type { Member } from '../../entry/types.ts';
 import type { RaftReplica } from '../replica/replica.ts';
 import type { PeerTransport } from '../types.ts';
 import { decodeRepairMessage, type EntriesRequest, type EntriesResponse, encodeRepairMessage, type RepairMessage } from './codec.ts';

@@ -2,11 +2,11 @@
 import type { Logger } from '../../base/environment.ts';
 import { messageOf } from '../../base/errors.ts';
 import { type BrokerId, formatGroupKey, type ReplicaId } from '../../base/ids.ts';
+import { entrySize } from '../../entry/codec.ts';
+import { membersOf } from '../../entry/configuration.ts';
+import type { Entry } from '../../entry/entry.ts';
+import type { Member } from '../../entry/types.ts';
 import type { LogRepair } from '../../storage/types.ts';
-import { membersOf } from '../core/configuration.ts';
-import type { Entry } from '../core/entry.ts';
-import { entrySize } from '../core/entry-codec.ts';
-import type { Member } from '../core/types.ts';
 import type { RaftReplica } from '../replica/replica.ts';
 import type { RepairExchange } from './exchange.ts';
 

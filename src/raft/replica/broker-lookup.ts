@@ -1,7 +1,7 @@
 /** Finds the broker of a group's replica. */
 import { forgetOldest } from '../../base/cache.ts';
 import type { BrokerId, ReplicaId } from '../../base/ids.ts';
-import type { Configuration, Member } from '../core/types.ts';
+import type { Configuration, Member } from '../../entry/types.ts';
 
 const MAX_LEARNED_BROKERS = 64;
 

@@ -2,8 +2,8 @@
 import type { Random } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, type DirectoryId, formatGroupKey, METADATA_GROUP } from '../../base/ids.ts';
+import { membersOf } from '../../entry/configuration.ts';
 import type { OpenedLog } from '../../storage/types.ts';
-import { membersOf } from '../core/configuration.ts';
 import type { LaneState } from '../core/lane.ts';
 import { RaftCore } from '../core/raft.ts';
 import type { RaftOptions } from '../core/types.ts';

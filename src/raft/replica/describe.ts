@@ -1,9 +1,9 @@
 /** Describes a replica and its group for operators, through the broker's DescribeReplicas. */
 import type { BrokerId, ReplicaId } from '../../base/ids.ts';
+import type { Configuration } from '../../entry/types.ts';
 import { isJoint } from '../core/membership.ts';
 import type { FollowerProgress } from '../core/progress.ts';
 import type { RaftCore } from '../core/raft.ts';
-import type { Configuration } from '../core/types.ts';
 import type { FollowerDescription, Membership, Replica, ReplicaDescription } from '../types.ts';
 
 /** A replica, with the extra state needed to describe it. */

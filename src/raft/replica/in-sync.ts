@@ -4,9 +4,9 @@
  */
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
+import type { Member } from '../../entry/types.ts';
 import type { FollowerProgress } from '../core/progress.ts';
 import type { RaftCore } from '../core/raft.ts';
-import type { Member } from '../core/types.ts';
 
 export class InSyncTracker {
   /** The commit indexes from two lag intervals ago and from one interval ago. */

@@ -4,7 +4,7 @@ import type { Cryptography } from '../../base/cryptography.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { Secret } from '../../base/secret.ts';
 import type { LinkLimits } from '../../broker/config/link-limits.ts';
-import type { OpenSource } from '../../broker/links/mirrors/source.ts';
+import type { OpenSource } from '../../features/links/mirrors/source.ts';
 import type { SourcePlatform, SourceTls } from '../../kafka/client/platform.ts';
 import { dialSocket, dialTls } from '../../kafka/client/sockets.ts';
 import { sourceOpener } from '../../kafka/client/source.ts';

@@ -13,7 +13,7 @@ import type { TopicInfo } from '../../client/index.ts';
 import { applicationIn } from '../../contracts/sql-state.ts';
 import { ownerIn } from '../../contracts/stored-owner.ts';
 import { streamsNames } from '../../contracts/streams-state.ts';
-import { sourcesOf } from '../plan/steps.ts';
+import { sourcesOf } from '../ksql/plan/steps.ts';
 import { type CatalogEdit, type CatalogEntry, type PersistentQuery, toStoredQuery } from './catalog.ts';
 
 /** The stored entries of a catalog, by key. */

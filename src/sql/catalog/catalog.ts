@@ -14,7 +14,7 @@ import type { Caller } from '../../admin/rights.ts';
 import { byIdentity } from '../../base/cache.ts';
 import { ownerIn } from '../../contracts/stored-owner.ts';
 import { SqlError, suggestion } from '../errors.ts';
-import type { Plan } from '../plan/steps.ts';
+import type { Plan } from '../ksql/plan/steps.ts';
 import type { Name } from '../syntax/tree.ts';
 import type { SqlType } from '../types.ts';
 import type { Source } from './source.ts';

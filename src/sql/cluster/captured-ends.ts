@@ -1,7 +1,7 @@
 /** Tells a column that was added to a captured table from one that was dropped. Either way, some events lack it. */
 import { resolveRanges } from '../../admin/scans.ts';
 import type { Client } from '../../client/index.ts';
-import { type Step, sourcesOf } from '../plan/steps.ts';
+import { type Step, sourcesOf } from '../ksql/plan/steps.ts';
 import type { StatementContext } from '../statements/context.ts';
 
 /** The end offsets of a query's captured topics, at a time when their tables had all the columns that the query reads. */

@@ -2,8 +2,8 @@
 import { windowTimeUse } from '../../streams/dsl/aggregates.ts';
 import { joinTimeUse } from '../../streams/dsl/joins.ts';
 import type { Catalog, PersistentQuery } from '../catalog/catalog.ts';
-import { inputsOf, type Step, sourcesOf } from '../plan/steps.ts';
-import { windowsOf } from '../topology/aggregates.ts';
+import { inputsOf, type Step, sourcesOf } from '../ksql/plan/steps.ts';
+import { windowsOf } from '../ksql/topology/aggregates.ts';
 
 function writersOfTopic({ queries }: Catalog, topic: string): PersistentQuery[] {
   return [...queries.values()].filter(({ plan, build }) => plan.sink?.topic === topic && build !== 'replacing');

@@ -10,11 +10,11 @@ import { binaryOf, bytesOf, textOf } from '../../streams/state/binary.ts';
 import type { PersistentQuery } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import { RowError } from '../errors.ts';
-import { stepsOf } from '../plan/steps.ts';
-import { type QueryTopology, RESULT } from '../topology/build.ts';
-import type { RowEncoder } from '../topology/encoder.ts';
-import { type Key, splitWindow } from '../topology/keys.ts';
-import { nullGroupCheckOf } from '../topology/sink-keys.ts';
+import type { RowEncoder } from '../execution/encoder.ts';
+import { type Key, splitWindow } from '../execution/keys.ts';
+import { stepsOf } from '../ksql/plan/steps.ts';
+import { type QueryTopology, RESULT } from '../ksql/topology/build.ts';
+import { nullGroupCheckOf } from '../ksql/topology/sink-keys.ts';
 import { type ResultWriters, readTopic, type Writer } from './result-writers.ts';
 import { stamperOf } from './stored-tables.ts';
 

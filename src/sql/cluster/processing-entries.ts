@@ -7,9 +7,9 @@ import { dataOf, type Failure } from '../../streams/task/policy.ts';
 import { utf8Bytes } from '../../values/primitives.ts';
 import type { Source } from '../catalog/source.ts';
 import { RowError } from '../errors.ts';
+import { TimestampError } from '../execution/records.ts';
 import { lenientText } from '../formats/scalars.ts';
 import { nameText } from '../syntax/names.ts';
-import { TimestampError } from '../topology/records.ts';
 import { arrayOf, BIGINT, columnText, INTEGER, type SqlType, STRING, structOf } from '../types.ts';
 
 /** The kinds of error in a record's `message`, each with its fields. `message.type` is the kind's index in this list. */

@@ -2,10 +2,10 @@
 
 import type { Windowed } from '../../streams/state/keys.ts';
 import { utf8Bytes } from '../../values/primitives.ts';
-import type { PushQueryPlan } from '../plan/query.ts';
-import { kindOf } from '../plan/steps.ts';
-import { queryFailed } from '../topology/context.ts';
-import { type Key, valuesOfKey } from '../topology/keys.ts';
+import { type Key, valuesOfKey } from '../execution/keys.ts';
+import type { PushQueryPlan } from '../ksql/plan/query.ts';
+import { kindOf } from '../ksql/plan/steps.ts';
+import { queryFailed } from '../ksql/topology/context.ts';
 import type { Row, Value } from '../types.ts';
 import { keyReaderOf } from '../views/run/record-keys.ts';
 import type { ResultBatch } from './calls.ts';

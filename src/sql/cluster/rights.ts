@@ -5,7 +5,7 @@ import { quoted } from '../../base/format-value.ts';
 import { isInternal, isWorkersOwn, SCHEMAS_TOPIC } from '../../base/internal-topics.ts';
 import { pause } from '../../base/pause.ts';
 import type { Owner } from '../catalog/catalog.ts';
-import { type Plan, sourcesOf } from '../plan/steps.ts';
+import { type Plan, sourcesOf } from '../ksql/plan/steps.ts';
 import type { EngineContext } from './options.ts';
 
 /** The topics that a query reads and writes. */

@@ -4,11 +4,11 @@ import { type Asker, QueriedStore } from '../../streams/query/stores.ts';
 import { AFTER_ALL, type KeyRange, type StoreEntry } from '../../streams/state/disk.ts';
 import { type KeyFormat, splitWindowId, timeText, windowPrefix } from '../../streams/state/keys.ts';
 import type { Source } from '../catalog/source.ts';
+import type { Key } from '../execution/keys.ts';
+import { timeReaderOf } from '../execution/records.ts';
 import { SORTED_APART } from '../expressions/code-points.ts';
+import { type QueryTopology, RESULT } from '../ksql/topology/build.ts';
 import type { InclusiveRange, StoredRow, StoredTable, TableRange } from '../pull/data.ts';
-import { type QueryTopology, RESULT } from '../topology/build.ts';
-import type { Key } from '../topology/keys.ts';
-import { timeReaderOf } from '../topology/records.ts';
 import type { Row, Value } from '../types.ts';
 
 const BATCH_ROWS = 500;

@@ -13,7 +13,7 @@ import { isPath, wasDocument } from '../expressions/standard/documents.ts';
 import { operatorOf } from '../expressions/standard/nodes.ts';
 import { isMixed } from '../expressions/standard/untyped.ts';
 import { isWhole } from '../expressions/widening.ts';
-import { hasParameter } from '../pull/plan/correlation.ts';
+import { hasParameter } from '../relational/correlation.ts';
 import type { Expression, Ordering, Query } from '../syntax/tree.ts';
 import { childrenOf, fromItemsOf, partsOf } from '../syntax/walk.ts';
 import { containsKind, heldTime, NULL, type SqlType } from '../types.ts';

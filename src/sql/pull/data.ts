@@ -2,7 +2,7 @@
 import type { Extent } from '../../admin/scans.ts';
 import type { SourceRecord } from '../../streams/topology/node.ts';
 import type { Source } from '../catalog/source.ts';
-import type { Key } from '../topology/keys.ts';
+import type { Key } from '../execution/keys.ts';
 import type { Row, Value } from '../types.ts';
 
 /** A batch of records from one partition. */

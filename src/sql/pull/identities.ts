@@ -1,8 +1,8 @@
 /** Builds functions that turn a list of values into an identity: a primitive that can be the key of a Map or a Set. */
 import type { Windowed } from '../../streams/state/keys.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
+import { type Key, valuesOfKey } from '../execution/keys.ts';
 import { type Identity, identityOf } from '../expressions/compare.ts';
-import { type Key, valuesOfKey } from '../topology/keys.ts';
 import { arrayOf, BIGINT, heldTime, INTEGER, mapOf, type Row, type SqlType, STRING, structOf, type Value } from '../types.ts';
 
 /** Returns the identity function for GROUP BY and DISTINCT, where null equals null and -0 equals 0. It reads one leading value per type. */

@@ -6,11 +6,11 @@ import { firstColumnOf, lookupColumnsOf, type Source } from '../catalog/source.t
 import { rulesOf } from '../collations/rules.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { constantOf } from '../expressions/literals.ts';
+import type { Plan, ScanStep } from '../relational/steps.ts';
 import type { StatementShape } from '../syntax/shape.ts';
 import type { Expression, Query } from '../syntax/tree.ts';
 import type { Row, SqlType, Value } from '../types.ts';
 import type { StoredRow } from './data.ts';
-import type { Plan, ScanStep } from './plan/steps.ts';
 
 /** The most digits that a key literal may have, by type. Such a number always fits the type, and a double holds it exactly. */
 const SAFE_DIGITS: Partial<Record<SqlType['kind'], number>> = { INTEGER: 9, BIGINT: 15, NUMERIC: 15 };

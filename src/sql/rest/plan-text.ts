@@ -3,7 +3,7 @@ import { type Period, periodText } from '../../base/period.ts';
 import { PSEUDO_COLUMNS, WINDOW_BOUNDS } from '../catalog/source.ts';
 import { topicAccessOf } from '../cluster/rights.ts';
 import type { Checked } from '../expressions/checked.ts';
-import { type AggregateStep, inputsOf, type JoinStep, kindOf, type Plan, type Step, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { type AggregateStep, inputsOf, type JoinStep, kindOf, type Plan, type Step, sourcesOf, stepsOf } from '../ksql/plan/steps.ts';
 import { nameText } from '../syntax/names.ts';
 import type { Column } from '../types.ts';
 import { expressionText } from './expression-text.ts';

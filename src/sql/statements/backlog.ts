@@ -1,7 +1,7 @@
 /** Lets the records that a stream already has find the rows that a table already has, whatever their timestamps. */
 import type { Source } from '../catalog/source.ts';
-import { isLookup, loadableTablesOf, withLoadedTables } from '../plan/lookup-tables.ts';
-import { type LoadedRecords, type Step, sourcesOf, stepsOf } from '../plan/steps.ts';
+import { isLookup, loadableTablesOf, withLoadedTables } from '../ksql/plan/lookup-tables.ts';
+import { type LoadedRecords, type Step, sourcesOf, stepsOf } from '../ksql/plan/steps.ts';
 import type { StatementContext } from './context.ts';
 
 /**

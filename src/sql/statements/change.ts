@@ -5,7 +5,7 @@ import { edits, keptBy, type PersistentQuery } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError, suggestion } from '../errors.ts';
 import { resolveType } from '../expressions/type-names.ts';
-import { PLAN_VERSION, sourcesOf } from '../plan/steps.ts';
+import { PLAN_VERSION, sourcesOf } from '../ksql/plan/steps.ts';
 import type { Name, Property, Statement, StatementOf } from '../syntax/tree.ts';
 import { typeText } from '../types.ts';
 import type { CatalogChange, StatementContext } from './context.ts';

@@ -2,12 +2,12 @@
 import type { RecordHeader } from '../../client/index.ts';
 import type { Catalog, CatalogEdit, Owner, PersistentQuery } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
+import type { EncodedRecord } from '../execution/encoder.ts';
 import type { Dialect } from '../expressions/checked.ts';
 import type { Registry } from '../formats/layout.ts';
 import type { Functions, Host } from '../functions/definition.ts';
-import { dialectOfPlan, type Plan } from '../plan/steps.ts';
+import { dialectOfPlan, type Plan } from '../ksql/plan/steps.ts';
 import type { PartitionRecords } from '../pull/data.ts';
-import type { EncodedRecord } from '../topology/encoder.ts';
 import { namedDialect, type Settings } from './settings.ts';
 
 export interface TopicFacts {

@@ -2,9 +2,9 @@
 import { type CatalogEdit, edits, isCreator, isSameUser, type PersistentQuery } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
-import { PLAN_VERSION, type Plan, sourcesOf } from '../plan/steps.ts';
+import { errorPolicyOf } from '../execution/error-policy.ts';
+import { PLAN_VERSION, type Plan, sourcesOf } from '../ksql/plan/steps.ts';
 import { parseStatement } from '../syntax/parser.ts';
-import { errorPolicyOf } from '../topology/error-policy.ts';
 import type { CatalogChange, StatementContext } from './context.ts';
 import { isSameDefinition, isSameReading } from './definitions.ts';
 import { commandIdOf, findExisting, requireControl, skipExisting } from './lifecycle.ts';

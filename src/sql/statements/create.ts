@@ -7,8 +7,8 @@ import { columnsIn, isReserved, type KeyWindow, layoutOf, type Source, type Sour
 import { SqlError } from '../errors.ts';
 import { refuseRepeats, resolveType } from '../expressions/type-names.ts';
 import { declareSchema, inferColumns, traitsOf } from '../formats/index.ts';
-import { planSourceTable } from '../plan/query.ts';
-import { withVersion } from '../plan/versions.ts';
+import { planSourceTable } from '../ksql/plan/query.ts';
+import { withVersion } from '../ksql/plan/versions.ts';
 import type { ColumnDefinition, SourceKind, StatementOf } from '../syntax/tree.ts';
 import { arrayOf, BYTES, isSameType, STRING, structOf, typeText } from '../types.ts';
 import { type CatalogChange, dialectOf, type StatementContext } from './context.ts';

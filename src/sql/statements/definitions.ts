@@ -2,8 +2,8 @@
 import type { PersistentQuery } from '../catalog/catalog.ts';
 import { firstColumnOf } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
-import { type Plan, type SourceStep, stepsOf } from '../plan/steps.ts';
-import { splitsZeros } from '../plan/versions.ts';
+import { type Plan, type SourceStep, stepsOf } from '../ksql/plan/steps.ts';
+import { splitsZeros } from '../ksql/plan/versions.ts';
 import { parseStatement } from '../syntax/parser.ts';
 import type { Statement, StatementOf } from '../syntax/tree.ts';
 import type { Column } from '../types.ts';

@@ -2,8 +2,8 @@
 import type { PersistentQuery, TopicRepair } from '../catalog/catalog.ts';
 import type { Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
-import { changesOf } from '../plan/replacement.ts';
-import { type Plan, stepsOf } from '../plan/steps.ts';
+import { changesOf } from '../ksql/plan/replacement.ts';
+import { type Plan, stepsOf } from '../ksql/plan/steps.ts';
 import type { StatementContext } from './context.ts';
 import { FORCE_ADVICE, findLoss } from './history.ts';
 import { OFFSET_RESET } from './settings.ts';

@@ -1,6 +1,6 @@
 /** The properties that say what a persistent query does with records that fail. */
 import type { CatalogEdit } from '../catalog/catalog.ts';
-import type { Plan } from '../plan/steps.ts';
+import type { Plan } from '../ksql/plan/steps.ts';
 import type { StatementContext } from './context.ts';
 import type { Properties } from './properties.ts';
 import { ON_ERROR, type Settings } from './settings.ts';

@@ -8,8 +8,8 @@ import { operatorOf } from '../expressions/standard/nodes.ts';
 import { BARE_NAMES } from '../formats/infer-columns.ts';
 import { type Guess, mayUse } from '../formats/layout.ts';
 import type { CapturedTable } from '../guess/captured-table.ts';
-import { objectsIn } from '../plan/objects-in.ts';
-import { type Plan, type SourceStep, stepsOf } from '../plan/steps.ts';
+import { objectsIn } from '../ksql/plan/objects-in.ts';
+import { type Plan, type SourceStep, stepsOf } from '../ksql/plan/steps.ts';
 import { type Column, isCollated, isReal, isSameType, type SqlType } from '../types.ts';
 import { neededColumnsOf } from './definitions.ts';
 

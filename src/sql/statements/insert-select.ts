@@ -1,14 +1,14 @@
 /** Fits the result of INSERT INTO … SELECT to the columns of its target. */
 
+import { columnAt } from '../binding/fields.ts';
 import { columnsIn, type Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
 import { assigned, coerced } from '../expressions/check.ts';
 import type { Checked } from '../expressions/checked.ts';
 import { withWholeQuotients } from '../expressions/whole-quotients.ts';
-import { columnAt } from '../plan/fields.ts';
-import { adaptKey, adaptsTo } from '../plan/key-types.ts';
-import type { PersistentQueryPlan } from '../plan/query.ts';
-import { kindOf, type RekeyStep } from '../plan/steps.ts';
+import { adaptKey, adaptsTo } from '../ksql/plan/key-types.ts';
+import type { PersistentQueryPlan } from '../ksql/plan/query.ts';
+import { kindOf, type RekeyStep } from '../ksql/plan/steps.ts';
 import type { Query } from '../syntax/tree.ts';
 import { columnText, isSameType } from '../types.ts';
 

@@ -1,14 +1,14 @@
 /** Runs INSERT VALUES, which writes rows to the topic of a stream or a table. */
 
+import { FieldScope } from '../binding/fields.ts';
 import { columnsIn, PSEUDO_COLUMNS, type Source } from '../catalog/source.ts';
 import { RowError, SqlError, suggestion } from '../errors.ts';
+import { openEncoder } from '../execution/encoder.ts';
+import { keyOf } from '../execution/keys.ts';
 import { assigned, check } from '../expressions/check.ts';
 import { compile } from '../expressions/compile.ts';
 import { refuseRepeats } from '../expressions/type-names.ts';
-import { FieldScope } from '../plan/fields.ts';
 import type { Expression, Name, StatementOf } from '../syntax/tree.ts';
-import { openEncoder } from '../topology/encoder.ts';
-import { keyOf } from '../topology/keys.ts';
 import { type Column, type Row, typeText, type Value } from '../types.ts';
 import { dialectOf, type NewRecord, type StatementContext } from './context.ts';
 import { resolveWritableSource } from './persistent.ts';

@@ -1,6 +1,6 @@
 /** Finds the streams, tables and topics that a query reads. */
 import type { Source } from '../catalog/source.ts';
-import type { Resolve } from '../plan/query.ts';
+import type { Resolve } from '../ksql/plan/query.ts';
 import type { Expression, Query } from '../syntax/tree.ts';
 import { partsOf } from '../syntax/walk.ts';
 

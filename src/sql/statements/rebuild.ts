@@ -5,9 +5,9 @@
 import { MAX_INCIDENT_CHARS, type RebuildAdvice } from '../../contracts/incidents.ts';
 import type { PersistentQuery } from '../catalog/catalog.ts';
 import { hasExactForm } from '../functions/aggregates/declare.ts';
-import { hasClockBeforeTotals } from '../plan/clock.ts';
-import { dialectOfPlan, kindOf, type Plan, type Step, sourcesOf, stepsOf } from '../plan/steps.ts';
-import { timeFlawsOf } from '../plan/time-flaws.ts';
+import { hasClockBeforeTotals } from '../ksql/plan/clock.ts';
+import { dialectOfPlan, kindOf, type Plan, type Step, sourcesOf, stepsOf } from '../ksql/plan/steps.ts';
+import { timeFlawsOf } from '../ksql/plan/time-flaws.ts';
 import { tokensOf } from '../syntax/lexer.ts';
 import { nameText } from '../syntax/names.ts';
 import type { InputFlaw } from './input-flaws.ts';

@@ -2,7 +2,7 @@
 import type { Catalog, CatalogEdit, PersistentQuery } from '../catalog/catalog.ts';
 import { firstColumnOf, type Source } from '../catalog/source.ts';
 import { SqlError } from '../errors.ts';
-import type { Plan, SourceStep } from '../plan/steps.ts';
+import type { Plan, SourceStep } from '../ksql/plan/steps.ts';
 import { nameText } from '../syntax/names.ts';
 import { heldTime, isGuessedJson, isSameType, type SqlType, typeText } from '../types.ts';
 import type { StatementContext } from './context.ts';

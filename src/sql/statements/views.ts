@@ -6,7 +6,7 @@ import { SqlError } from '../errors.ts';
 import { openWriter } from '../formats/index.ts';
 import { keyNameBeside } from '../formats/infer-topic.ts';
 import { FieldNotes } from '../guess/notes.ts';
-import { PLAN_VERSION, type Plan, sourcesOf } from '../plan/steps.ts';
+import { PLAN_VERSION, type Plan, sourcesOf } from '../ksql/plan/steps.ts';
 import { withOutermostScope } from '../pull/query.ts';
 import { quietRuntimeOf } from '../pull/run/execution.ts';
 import type { StatementOf } from '../syntax/tree.ts';

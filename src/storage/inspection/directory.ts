@@ -2,7 +2,7 @@
 import type { Disk } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatGroupKey, type GroupKey, type ReplicaId } from '../../base/ids.ts';
-import type { Entry } from '../../raft/core/entry.ts';
+import type { Entry } from '../../entry/entry.ts';
 import { directoryNameOf, parseGroupDirectoryName } from '../directory/groups.ts';
 import { type DirectoryIdentity, IDENTITY_FILES, readIdentityFile } from '../directory/identity.ts';
 import { type Owners, readOwnerLists } from '../directory/owner-lists.ts';

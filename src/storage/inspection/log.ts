@@ -3,9 +3,9 @@
  * possible.
  */
 import type { Disk, DiskFile } from '../../base/environment.ts';
-import { continuesChain } from '../../raft/core/append-check.ts';
-import { type Entry, EntryKind } from '../../raft/core/entry.ts';
-import type { LogPosition } from '../../raft/core/types.ts';
+import { continuesChain } from '../../entry/append-check.ts';
+import { type Entry, EntryKind } from '../../entry/entry.ts';
+import type { LogPosition } from '../../entry/types.ts';
 import { FileWindow } from '../disk/file-window.ts';
 import { closeAll, fileSize } from '../disk/files.ts';
 import { batchBaseOffsetAt, batchNextOffsetAt, type Checksums, isRecordBatch, maxTimestampOf, payloadIntact } from '../payload.ts';

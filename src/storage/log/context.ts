@@ -1,7 +1,7 @@
 /** The dependencies that storage passes to each log. */
 import type { Clock, Disk, Logger } from '../../base/environment.ts';
 import type { GroupKey } from '../../base/ids.ts';
-import type { Entry } from '../../raft/core/entry.ts';
+import type { Entry } from '../../entry/entry.ts';
 import { directoryNameOf, type GroupDirectories } from '../directory/groups.ts';
 import type { ReadBuffers } from '../disk/read-buffers.ts';
 import type { Checksums } from '../payload.ts';

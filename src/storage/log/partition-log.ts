@@ -8,9 +8,9 @@
 import { assert, must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { type GroupKey, METADATA_GROUP } from '../../base/ids.ts';
-import { decodeConfiguration } from '../../raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../raft/core/entry.ts';
-import type { Configuration, LogPosition } from '../../raft/core/types.ts';
+import { decodeConfiguration } from '../../entry/configuration.ts';
+import { type Entry, EntryKind } from '../../entry/entry.ts';
+import type { Configuration, LogPosition } from '../../entry/types.ts';
 import type { SegmentBase } from '../segment/files.ts';
 import { SegmentList } from '../segment/list.ts';
 import type { Segment } from '../segment/segment.ts';

@@ -1,7 +1,7 @@
 /** Reads one log from the three places that hold its entries: its segments, then shared tail files, then memory. */
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { type Entry, EntryKind } from '../../raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../entry/entry.ts';
 import { batchBaseOffsetAt, batchMaxTimestampAt } from '../payload.ts';
 import { wholeBatches } from '../segment/batches.ts';
 import type { SegmentList } from '../segment/list.ts';

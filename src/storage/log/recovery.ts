@@ -2,10 +2,10 @@
 import type { Disk, Logger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { NONE } from '../../base/lists.ts';
-import { LOG_ORIGIN } from '../../raft/core/chain.ts';
-import { decodeConfiguration } from '../../raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../raft/core/entry.ts';
-import type { Configuration, LogPosition } from '../../raft/core/types.ts';
+import { LOG_ORIGIN } from '../../entry/chain.ts';
+import { decodeConfiguration } from '../../entry/configuration.ts';
+import { type Entry, EntryKind } from '../../entry/entry.ts';
+import type { Configuration, LogPosition } from '../../entry/types.ts';
 import { fileSize } from '../disk/files.ts';
 import type { Checksums } from '../payload.ts';
 import { countStoredRows, type FoundSegment, findSegments } from '../segment/directory.ts';

@@ -3,7 +3,7 @@
  * entries in memory.
  */
 import { must } from '../../base/assert.ts';
-import { ENTRY_HEADER_BYTES, type Entry } from '../../raft/core/entry.ts';
+import { ENTRY_HEADER_BYTES, type Entry } from '../../entry/entry.ts';
 import { maxTimestampOf } from '../payload.ts';
 import type { SharedRun, SharedTails } from '../tails/shared-tails.ts';
 import { LogTail } from './tail.ts';

@@ -3,8 +3,8 @@
 import { must } from '../../base/assert.ts';
 import { assertNotFreed, countReferences, pin, release, retain } from '../../base/counted-buffers.ts';
 import type { FlotillaError } from '../../base/errors.ts';
-import { ENTRY_HEADER_BYTES, type Entry } from '../../raft/core/entry.ts';
-import { entrySize } from '../../raft/core/entry-codec.ts';
+import { entrySize } from '../../entry/codec.ts';
+import { ENTRY_HEADER_BYTES, type Entry } from '../../entry/entry.ts';
 import { scannedPartOf } from '../../record/marker.ts';
 import { HeldEntry } from '../held-entry.ts';
 import { areFewNoops, isRecordBatch, maxTimestampOf } from '../payload.ts';

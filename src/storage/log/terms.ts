@@ -3,8 +3,8 @@
  * Only committed entries add to it, so it is never truncated.
  */
 import { FlotillaError } from '../../base/errors.ts';
-import type { Entry } from '../../raft/core/entry.ts';
-import type { TermStart } from '../../raft/core/types.ts';
+import type { Entry } from '../../entry/entry.ts';
+import type { TermStart } from '../../entry/types.ts';
 import type { Segment } from '../segment/segment.ts';
 
 /** The record offset at which a Raft term begins. */

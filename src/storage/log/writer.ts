@@ -5,8 +5,8 @@
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { NONE } from '../../base/lists.ts';
-import type { Entry } from '../../raft/core/entry.ts';
-import type { LogPosition } from '../../raft/core/types.ts';
+import type { Entry } from '../../entry/entry.ts';
+import type { LogPosition } from '../../entry/types.ts';
 import type { SegmentList } from '../segment/list.ts';
 import { Segment } from '../segment/segment.ts';
 import type { LogSnapshots } from '../snapshot/log-snapshots.ts';

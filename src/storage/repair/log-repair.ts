@@ -5,9 +5,9 @@
 import { assert, must } from '../../base/assert.ts';
 import { release } from '../../base/counted-buffers.ts';
 import type { Disk } from '../../base/environment.ts';
-import { LOG_ORIGIN } from '../../raft/core/chain.ts';
-import type { Entry } from '../../raft/core/entry.ts';
-import type { LogPosition } from '../../raft/core/types.ts';
+import { LOG_ORIGIN } from '../../entry/chain.ts';
+import type { Entry } from '../../entry/entry.ts';
+import type { LogPosition } from '../../entry/types.ts';
 import { withFile } from '../disk/files.ts';
 import { checkSegment, type Damage } from '../inspection/log.ts';
 import type { Checksums } from '../payload.ts';

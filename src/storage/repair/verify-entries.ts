@@ -4,9 +4,9 @@
  */
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { continuesChain } from '../../raft/core/append-check.ts';
-import type { Entry } from '../../raft/core/entry.ts';
-import type { LogPosition } from '../../raft/core/types.ts';
+import { continuesChain } from '../../entry/append-check.ts';
+import type { Entry } from '../../entry/entry.ts';
+import type { LogPosition } from '../../entry/types.ts';
 import { batchBaseOffsetAt, batchNextOffsetAt, type Checksums, isRecordBatch, payloadIntact } from '../payload.ts';
 import type { SegmentBase } from '../segment/files.ts';
 import type { IndexRow } from '../segment/rows.ts';

@@ -1,6 +1,6 @@
 /** Sorts the files in a log's directory into valid segments and crash leftovers. */
 import type { Disk } from '../../base/environment.ts';
-import type { LogPosition } from '../../raft/core/types.ts';
+import type { LogPosition } from '../../entry/types.ts';
 import { fileSize, withFile } from '../disk/files.ts';
 import { EXTENSIONS, parseSegmentName, type SegmentName, segmentName } from './files.ts';
 import { INDEX_ROW_BYTES, readIndexRow } from './rows.ts';

@@ -27,7 +27,7 @@
 import { fromWords, readUint32, writeInt32, writeInt64 } from '../../base/big-endian.ts';
 import { viewOf } from '../../base/bytes.ts';
 import { IEEE } from '../../base/crc32.ts';
-import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../raft/core/entry.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../entry/entry.ts';
 import { BATCH_CRC_START, BATCH_HEADER_BYTES, storedCrc } from '../../record/batch.ts';
 import { newerFormat } from '../newer-format.ts';
 import { batchMaxTimestampAt, maxTimestampOf } from '../payload.ts';

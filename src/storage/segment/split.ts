@@ -6,8 +6,8 @@
 import { must } from '../../base/assert.ts';
 import type { Disk } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { continuesChain } from '../../raft/core/append-check.ts';
-import type { LogPosition } from '../../raft/core/types.ts';
+import { continuesChain } from '../../entry/append-check.ts';
+import type { LogPosition } from '../../entry/types.ts';
 import { withFile } from '../disk/files.ts';
 import type { Checksums } from '../payload.ts';
 import { CleanedSegment } from './cleaned.ts';

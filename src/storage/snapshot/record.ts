@@ -29,7 +29,7 @@ import { fromBase64 } from '../../base/base64.ts';
 import { concat, viewOf } from '../../base/bytes.ts';
 import { countReferences, release } from '../../base/counted-buffers.ts';
 import type { Disk } from '../../base/environment.ts';
-import type { LogPosition } from '../../raft/core/types.ts';
+import type { LogPosition } from '../../entry/types.ts';
 import { publishFile, readFile } from '../disk/files.ts';
 import type { AppendMark } from '../log/append-times.ts';
 import { decodeRemoteTier, encodeRemoteTier, type RemoteTier } from '../log/remote-tier.ts';

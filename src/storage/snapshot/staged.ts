@@ -6,9 +6,9 @@
 import { must } from '../../base/assert.ts';
 import type { Disk, DiskFile } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import { continuesChain } from '../../raft/core/append-check.ts';
-import { LOG_ORIGIN } from '../../raft/core/chain.ts';
-import type { LogPosition } from '../../raft/core/types.ts';
+import { continuesChain } from '../../entry/append-check.ts';
+import { LOG_ORIGIN } from '../../entry/chain.ts';
+import type { LogPosition } from '../../entry/types.ts';
 import { closeAll } from '../disk/files.ts';
 import type { Checksums } from '../payload.ts';
 import { countStoredRows, type FoundSegment, findSegments } from '../segment/directory.ts';

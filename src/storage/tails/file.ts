@@ -26,8 +26,8 @@ import { concat, viewOf } from '../../base/bytes.ts';
 import { assertNotFreed } from '../../base/counted-buffers.ts';
 import type { DiskFile } from '../../base/environment.ts';
 import { type GroupKey, readGroupKey, writeGroupKey } from '../../base/ids.ts';
-import type { Entry } from '../../raft/core/entry.ts';
-import { decodeEntry, entrySize } from '../../raft/core/entry-codec.ts';
+import { decodeEntry, entrySize } from '../../entry/codec.ts';
+import type { Entry } from '../../entry/entry.ts';
 import { newerFormat } from '../newer-format.ts';
 import { bytesOf, type Crc32, copyEntries, getUint53, putUint53 } from '../wal/frame.ts';
 

@@ -1,7 +1,7 @@
 /** Finds, at startup, the entries of a log that follow its segments and are stored only in the tail files that many logs share. */
-import { continuesChain } from '../../raft/core/append-check.ts';
-import type { Entry } from '../../raft/core/entry.ts';
-import type { LogPosition } from '../../raft/core/types.ts';
+import { continuesChain } from '../../entry/append-check.ts';
+import type { Entry } from '../../entry/entry.ts';
+import type { LogPosition } from '../../entry/types.ts';
 import type { RunRow } from './file.ts';
 
 /** A run of a log's consecutive entries that recovery found in a shared tail file. */

@@ -7,7 +7,7 @@ import { concurrently } from '../../base/concurrently.ts';
 import type { Disk, DiskFile, Environment, Logger, Timer } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatGroupKey, type GroupKey } from '../../base/ids.ts';
-import type { Entry } from '../../raft/core/entry.ts';
+import type { Entry } from '../../entry/entry.ts';
 import { closeAll, withFile } from '../disk/files.ts';
 import { MAX_HELD_MS } from '../log/held-tails.ts';
 import type { Crc32 } from '../wal/frame.ts';

@@ -40,8 +40,8 @@ import { assert } from '../../base/assert.ts';
 import { fromWords } from '../../base/big-endian.ts';
 import { pageAligned } from '../../base/bytes.ts';
 import { type GroupKey, readGroupKey, writeGroupKey } from '../../base/ids.ts';
-import type { Entry } from '../../raft/core/entry.ts';
-import { ENTRY_HEADER_BYTES } from '../../raft/core/entry.ts';
+import type { Entry } from '../../entry/entry.ts';
+import { ENTRY_HEADER_BYTES } from '../../entry/entry.ts';
 import { newerFormat } from '../newer-format.ts';
 
 /** Computes the crc32 (IEEE) of the bytes. `seed` is the checksum of the preceding bytes. The broker injects a native implementation. */

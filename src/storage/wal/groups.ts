@@ -3,9 +3,9 @@
 import { assert, must } from '../../base/assert.ts';
 import { pin, release, retain } from '../../base/counted-buffers.ts';
 import type { GroupKey } from '../../base/ids.ts';
-import type { Entry } from '../../raft/core/entry.ts';
-import { entrySize } from '../../raft/core/entry-codec.ts';
-import type { HardState } from '../../raft/core/types.ts';
+import { entrySize } from '../../entry/codec.ts';
+import type { Entry } from '../../entry/entry.ts';
+import type { HardState } from '../../entry/types.ts';
 import { HeldEntry } from '../held-entry.ts';
 import { areFewNoops } from '../payload.ts';
 import { type NewRow, RowKind } from './frame.ts';

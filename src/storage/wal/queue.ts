@@ -1,7 +1,7 @@
 /** The queue of records that wait for the next write (frame) of the write-ahead log. */
 import { must } from '../../base/assert.ts';
-import type { Entry } from '../../raft/core/entry.ts';
-import { ENTRY_HEADER_BYTES } from '../../raft/core/entry.ts';
+import type { Entry } from '../../entry/entry.ts';
+import { ENTRY_HEADER_BYTES } from '../../entry/entry.ts';
 import { bytesOf, ROW_BYTES, RowKind } from './frame.ts';
 import type { WalGroup } from './groups.ts';
 

@@ -14,7 +14,7 @@ import type { Environment, Logger, Timer } from '../../base/environment.ts';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import type { GroupKey } from '../../base/ids.ts';
 import { LatencyHistogram } from '../../base/latency-histogram.ts';
-import type { Entry } from '../../raft/core/entry.ts';
+import type { Entry } from '../../entry/entry.ts';
 import { areFewNoops } from '../payload.ts';
 import type { WalStatistics } from '../types.ts';
 import type { WalFiles } from './files.ts';

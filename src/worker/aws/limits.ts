@@ -2,9 +2,10 @@
  * Enforces the settings `flotilla.connect.aws.*`: which AWS credentials a connector may get, and to which endpoints it may send the
  * requests that it signs with them.
  */
-import { type AwsLimits, forbiddenPart } from '../../base/aws-limits.ts';
+
 import { quoted } from '../../base/format-value.ts';
 import { type AwsKeyRequest, type AwsRole, ConnectorError } from '../../connect/index.ts';
+import { type AwsLimits, forbiddenPart } from '../../contracts/aws-limits.ts';
 
 export type { AwsLimits };
 

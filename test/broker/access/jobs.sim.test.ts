@@ -1,6 +1,6 @@
 /** Job ids, limits and schedules with two teams. Alice has all of support, and Bob, a super user, runs payroll. */
 import { expect, test } from 'vitest';
-import { loadCron } from '../../../src/broker/queues/schedules/calendar.ts';
+import { loadCron } from '../../../src/features/schedules/calendar.ts';
 import { BOB, GuardedCluster, textOfResponse } from './guarded-cluster.ts';
 
 await loadCron();

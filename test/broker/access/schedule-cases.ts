@@ -1,5 +1,5 @@
 /** The cases of authorization-cases.ts for schedules. They run in this order, on one topic. */
-import { loadCron } from '../../../src/broker/queues/schedules/calendar.ts';
+import { loadCron } from '../../../src/features/schedules/calendar.ts';
 import { Schedules } from '../../../src/gen/flotilla/v1/schedule_pb.ts';
 import { type AuthorizationCase, grpc, type Subject } from './authorization-cases.ts';
 

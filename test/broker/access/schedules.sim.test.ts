@@ -1,8 +1,8 @@
 /** A schedule sends with its owner's rights. Bob is a super user. */
 import { expect, test } from 'vitest';
-import { loadCron } from '../../../src/broker/queues/schedules/calendar.ts';
 import { defineTopic } from '../../../src/client/index.ts';
 import { jsonSchema } from '../../../src/client/schemas/index.ts';
+import { loadCron } from '../../../src/features/schedules/calendar.ts';
 import { BOB, GuardedCluster } from './guarded-cluster.ts';
 
 await loadCron();

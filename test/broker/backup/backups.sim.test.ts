@@ -1,8 +1,8 @@
 /** What backups hold and cost, and what they do when brokers or the bucket fail. */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
-import { summarizeBackup } from '../../../src/broker/remote/backup/status.ts';
-import { packKey } from '../../../src/broker/remote/keys.ts';
+import { packKey } from '../../../src/bucket/keys.ts';
+import { summarizeBackup } from '../../../src/features/backups/backup/status.ts';
 import { BackupWorld, entryOf } from './world.ts';
 
 describe('a backup', () => {

@@ -2,8 +2,8 @@
 import { afterEach, expect, it, vi } from 'vitest';
 import { pause } from '../../../src/base/pause.ts';
 import { TieredLog } from '../../../src/broker/partition/tiered-log.ts';
-import { CutParticipant } from '../../../src/broker/remote/backup/participant.ts';
-import { summarizeBackup } from '../../../src/broker/remote/backup/status.ts';
+import { CutParticipant } from '../../../src/features/backups/backup/participant.ts';
+import { summarizeBackup } from '../../../src/features/backups/backup/status.ts';
 import { BackupWorld, entryOf } from './world.ts';
 
 const compacted = { 'cleanup.policy': 'compact', 'segment.bytes': '1500', 'min.cleanable.dirty.ratio': '0.01' };

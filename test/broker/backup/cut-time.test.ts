@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { Cut } from '../../../src/broker/remote/backup/cut.ts';
-import { timeOfId } from '../../../src/broker/remote/keys.ts';
+import { timeOfId } from '../../../src/bucket/keys.ts';
+import { Cut } from '../../../src/features/backups/backup/cut.ts';
 
 function cutAt(orderMs: number, wallMs: number): Cut {
   const mockContext = { metadata: { image: { brokers: new Map() } }, environment: { wallMs: () => wallMs, uint32: () => 1 } };

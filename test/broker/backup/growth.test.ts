@@ -1,9 +1,9 @@
 /** The limits on a backup's extents and packs, and how many bytes they make a slow topic upload again. */
 import { describe, expect, it } from 'vitest';
-import { findGaps, MAX_SPARE_EXTENTS, reusableExtents } from '../../../src/broker/remote/backup/extents.ts';
-import { auditPacks, MAX_SMALL_PACKS, MAX_SMALL_PACKS_WITH_RECENT } from '../../../src/broker/remote/backup/pack-audit.ts';
-import { BLOCK_BYTES } from '../../../src/broker/remote/backup/packs.ts';
-import { newBackupId, packKey } from '../../../src/broker/remote/keys.ts';
+import { newBackupId, packKey } from '../../../src/bucket/keys.ts';
+import { findGaps, MAX_SPARE_EXTENTS, reusableExtents } from '../../../src/features/backups/backup/extents.ts';
+import { auditPacks, MAX_SMALL_PACKS, MAX_SMALL_PACKS_WITH_RECENT } from '../../../src/features/backups/backup/pack-audit.ts';
+import { BLOCK_BYTES } from '../../../src/features/backups/backup/packs.ts';
 
 describe('a partition that never gets a segment', () => {
   /** Runs a mock upload, in which an offset is a byte, for each of the amounts. */

@@ -1,6 +1,6 @@
 /** Backups that stay beyond the delete delay keep what they need, and nothing else. */
 import { describe, expect, it } from 'vitest';
-import { parseLogObject, timeOfId } from '../../../src/broker/remote/keys.ts';
+import { parseLogObject, timeOfId } from '../../../src/bucket/keys.ts';
 import { FROM, RestoreWorld, values } from '../restore/world.ts';
 import { LosingWorld, TIERED } from './losing-world.ts';
 

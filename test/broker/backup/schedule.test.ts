@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { parseKeepRules } from '../../../src/broker/config/keep-rules.ts';
-import { chooseScheduled } from '../../../src/broker/remote/backup/schedule.ts';
-import type { BackupWithMarkers } from '../../../src/broker/remote/backup-listing.ts';
+import type { BackupWithMarkers } from '../../../src/bucket/backup-listing.ts';
+import { chooseScheduled } from '../../../src/features/backups/backup/schedule.ts';
 
 const HOUR = 3_600_000;
 const MONDAY = Date.parse('2027-01-04T00:00Z');

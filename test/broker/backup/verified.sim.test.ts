@@ -6,7 +6,7 @@
  */
 
 import { expect, it } from 'vitest';
-import { timeOfId } from '../../../src/broker/remote/keys.ts';
+import { timeOfId } from '../../../src/bucket/keys.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { seeds } from '../../seeds.ts';
 import { further } from '../../variants.ts';

@@ -2,11 +2,11 @@
 import { expect } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
 import type { BrokerContext } from '../../../src/broker/operations/context.ts';
-import { backupPartitionKey, type PartitionEntry } from '../../../src/broker/remote/backup/format.ts';
-import type { BackupStatus } from '../../../src/broker/remote/backup/status.ts';
-import { listBackups, listClusters, openBackup, type StoredBackup } from '../../../src/broker/remote/backup/stored-backup.ts';
-import { verifyBackup } from '../../../src/broker/remote/backup/verify.ts';
-import { Buckets } from '../../../src/broker/remote/bucket.ts';
+import { Buckets } from '../../../src/bucket/bucket.ts';
+import { backupPartitionKey, type PartitionEntry } from '../../../src/features/backups/backup/format.ts';
+import type { BackupStatus } from '../../../src/features/backups/backup/status.ts';
+import { listBackups, listClusters, openBackup, type StoredBackup } from '../../../src/features/backups/backup/stored-backup.ts';
+import { verifyBackup } from '../../../src/features/backups/backup/verify.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
 import { crc32c } from '../../../src/platform/crc32c.ts';
 import { batchSize, decodeBatch, isControlBatch } from '../../../src/record/batch.ts';

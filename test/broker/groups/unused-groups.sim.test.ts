@@ -1,7 +1,7 @@
 /** What becomes of the groups that nobody uses. */
 import { expect, test } from 'vitest';
 import type { TopicId } from '../../../src/base/ids.ts';
-import { MAX_RECENT_GROUPS } from '../../../src/broker/coordinators/groups/operations/recent-groups.ts';
+import { MAX_RECENT_GROUPS } from '../../../src/broker/operations/groups/recent-groups.ts';
 import { commitOffsets } from '../../../src/coordinator/group/offsets/offsets.ts';
 import type { GroupsImage } from '../../../src/coordinator/group/state/image.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';

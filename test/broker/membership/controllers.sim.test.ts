@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { describe, expect, test } from 'vitest';
+import type { Configuration } from '../../../src/entry/types.ts';
 import { Admin, DescribeClusterRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
-import type { Configuration } from '../../../src/raft/core/types.ts';
 import { ControllersWorld } from '../controllers-world.ts';
 
 const has = (members: Configuration['voters'], id: number) => members.some(({ brokerId }) => brokerId === id);

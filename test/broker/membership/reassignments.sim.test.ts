@@ -2,10 +2,10 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { CommittedConfiguration } from '../../../src/controller/types.ts';
+import { membersOf } from '../../../src/entry/configuration.ts';
+import type { Configuration } from '../../../src/entry/types.ts';
 import { type MetadataImage, namedReplicas } from '../../../src/metadata/image.ts';
-import { membersOf } from '../../../src/raft/core/configuration.ts';
 import { enter, isJoint, leave, nextMembers } from '../../../src/raft/core/membership.ts';
-import type { Configuration } from '../../../src/raft/core/types.ts';
 import { Quorum, topicId } from '../../controller/quorum.ts';
 import { replica } from '../../metadata/arbitrary.ts';
 

@@ -8,7 +8,7 @@ import {
   validateMember,
   validateOffsets,
   validateSubscription,
-} from '../../../src/broker/coordinators/groups/operations/group-input.ts';
+} from '../../../src/broker/operations/groups/group-input.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { details, subscription } from '../../coordinator/group/fixtures.ts';
 import { refusalOf } from '../../refusal.ts';

@@ -1,7 +1,7 @@
 /** Tests a group member without any wire protocol, with a coordinator whose log the test controls. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { messageOf } from '../../../src/base/errors.ts';
-import { GroupMember, type MemberMessage } from '../../../src/broker/coordinators/groups/operations/group-member.ts';
+import { GroupMember, type MemberMessage } from '../../../src/broker/operations/groups/group-member.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';
 import { details, subscription } from '../../coordinator/group/fixtures.ts';
 import { LocalCoordinator } from '../groups/local-coordinator.ts';

@@ -2,8 +2,8 @@
 import { beforeEach, expect, test, vi } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { OffsetsTopic } from '../../../src/broker/coordinators/groups/offsets-topic.ts';
-import { GroupOperations } from '../../../src/broker/coordinators/groups/operations/groups.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
+import { GroupOperations } from '../../../src/broker/operations/groups/groups.ts';
 import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import type { AddOrVerifyPartition } from '../../../src/coordinator/transaction/participant.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { surveyThisBroker } from '../../../src/broker/operations/cluster/restart-survey.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
+import { surveyThisBroker } from '../../../src/features/backups/restore/lost-partition/restart-survey.ts';
 import { Quorum, topicId } from '../../controller/quorum.ts';
 
 const at = (offset: number, acknowledged: { first: number; last: number }[] = []) => ({ offset, acknowledged });

@@ -1,10 +1,10 @@
 /** What a partition knows and refuses as a mirror, in the moments that a cluster passes through too quickly. The replica is a fake. */
 import { describe, expect, test } from 'vitest';
-import { MirrorLog } from '../../../src/broker/links/mirrors/mirror-log.ts';
 import { RetentionHolds } from '../../../src/broker/partition/delayed-records.ts';
 import { checkOwnsQueues, checkWritable, takesMarker } from '../../../src/broker/partition/mirror-rules.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { DELETED_MARKERS_PRODUCER_ID } from '../../../src/broker/partition/producer-state.ts';
+import { MirrorLog } from '../../../src/features/links/mirrors/mirror-log.ts';
 import type { MirrorImage, Promotion } from '../../../src/metadata/links.ts';
 import { crc32c } from '../../../src/platform/crc32c.ts';
 import { emptyBatch, stampProducer } from '../../../src/record/batch.ts';

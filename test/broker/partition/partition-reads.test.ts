@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { allCompressions } from '../../../src/platform/compression/all.ts';
 import { crc32c } from '../../../src/platform/crc32c.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
 import { stampBatch, storedCrc } from '../../../src/record/batch.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { batch, openPartition, outcome } from '../batches.ts';

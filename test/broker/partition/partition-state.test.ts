@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import type { FlotillaError } from '../../../src/base/errors.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { batch, openPartition, outcome } from '../batches.ts';
 import { type FakeLog, FakeReplica } from '../fake-replica.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';

@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { Watchers } from '../../../src/broker/queues/watchers.ts';
+import { Watchers } from '../../../src/features/queues/watchers.ts';
 
 test('a worker is woken for a record that becomes due between two readings of the clock', () => {
   const tasks: (() => void)[] = [];

@@ -1,5 +1,5 @@
 import { beforeEach, describe, expect, it } from 'vitest';
-import { ABSENT_MS, type Downloadable, DownloadCache, IDLE_MS, LEASE_MS } from '../../../src/broker/remote/download-cache.ts';
+import { ABSENT_MS, type Downloadable, DownloadCache, IDLE_MS, LEASE_MS } from '../../../src/bucket/download-cache.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
 
 const TIMEOUT_MS = 5_000;

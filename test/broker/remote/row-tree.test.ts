@@ -1,14 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import {
-  decodeManifest,
-  decodePage,
-  encodeManifest,
-  encodePage,
-  type ManifestRow,
-  objectKeyOf,
-} from '../../../src/broker/remote/manifest.ts';
-import { bytesOf, FAN_OUT, leavesFrom, replaceLeaves, rowsBefore, rowsFrom, spillIntoPages } from '../../../src/broker/remote/row-tree.ts';
+import { decodeManifest, decodePage, encodeManifest, encodePage, type ManifestRow, objectKeyOf } from '../../../src/bucket/manifest.ts';
+import { bytesOf, FAN_OUT, leavesFrom, replaceLeaves, rowsBefore, rowsFrom, spillIntoPages } from '../../../src/bucket/row-tree.ts';
 
 const folder = { origin: '', path: 'c/topics/t/0/' };
 const lastBlock = { position: 0, length: 20, checksum: 1 };

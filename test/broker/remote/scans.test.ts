@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MAX_AHEAD_BYTES, MAX_SCANS, SCAN_IDLE_MS, Scans } from '../../../src/broker/remote/scans.ts';
+import { MAX_AHEAD_BYTES, MAX_SCANS, SCAN_IDLE_MS, Scans } from '../../../src/bucket/scans.ts';
 
 const BLOCK = 1 << 20;
 const NO_LIMIT = Number.POSITIVE_INFINITY;

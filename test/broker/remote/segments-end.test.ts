@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { logObjectName } from '../../../src/broker/remote/keys.ts';
-import { findSegmentsEndOffset } from '../../../src/broker/remote/segments-end.ts';
+import { logObjectName } from '../../../src/bucket/keys.ts';
+import { findSegmentsEndOffset } from '../../../src/bucket/segments-end.ts';
 
 test('finds the end of the last segment with a bounded number of listings', async () => {
   await fc.assert(

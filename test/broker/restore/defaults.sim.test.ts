@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { decodeRoot, encodeRoot } from '../../../src/broker/remote/backup/format.ts';
-import { backupKey } from '../../../src/broker/remote/keys.ts';
+import { backupKey } from '../../../src/bucket/keys.ts';
+import { decodeRoot, encodeRoot } from '../../../src/features/backups/backup/format.ts';
 import { FROM, RestoreWorld, values } from './world.ts';
 
 const COMPACTING = { 'log.cleanup.policy': 'compact', 'log.retention.hours': -1 };

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { loadConfig } from '../../../src/broker/config/config.ts';
-import { planSettings } from '../../../src/broker/remote/restore/settings.ts';
+import { planSettings } from '../../../src/features/backups/restore/settings.ts';
 import { applyRecords, emptyImage } from '../../../src/metadata/apply.ts';
 import type { MetadataRecord } from '../../../src/metadata/records.ts';
 

@@ -5,7 +5,7 @@ import { ErrorCodes, FlotillaError } from '../../../src/base/errors.ts';
 import { topicIdToBytes } from '../../../src/base/ids.ts';
 import type { GroupCoordinators } from '../../../src/broker/coordinators/groups/coordinators.ts';
 import type { OffsetsTopic } from '../../../src/broker/coordinators/groups/offsets-topic.ts';
-import { GroupOperations } from '../../../src/broker/coordinators/groups/operations/groups.ts';
+import { GroupOperations } from '../../../src/broker/operations/groups/groups.ts';
 import type { HostedMachine } from '../../../src/broker/partition/machine-owner.ts';
 import { groupHandlers } from '../../../src/broker/rpc/groups.ts';
 import {

@@ -2,7 +2,7 @@ import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { GroupConfig } from '../../../src/broker/config/groups.ts';
-import { GroupMember, type MemberProtocol } from '../../../src/broker/coordinators/groups/operations/group-member.ts';
+import { GroupMember, type MemberProtocol } from '../../../src/broker/operations/groups/group-member.ts';
 import { MemberStream } from '../../../src/broker/rpc/member-stream.ts';
 import { callerOf, toWireError } from '../../../src/broker/rpc/wire.ts';
 import type { GroupCoordinator } from '../../../src/coordinator/group/coordinator.ts';

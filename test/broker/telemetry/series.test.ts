@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { decodeSeries, type SeriesRules } from '../../../src/broker/metrics/clients/series.ts';
+import { decodeSeries, type SeriesRules } from '../../../src/broker/telemetry/series.ts';
 import { otlpOf, type TestPoint } from '../../kafka/otlp.ts';
 
 const identity = { client_id: 'billing', client_instance_id: 'one' };

@@ -1,10 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import {
-  type ClientTraits,
-  checkSubscription,
-  MAX_TRAIT_LENGTH,
-  matchSubscriptions,
-} from '../../../src/broker/metrics/clients/subscriptions.ts';
+import { type ClientTraits, checkSubscription, MAX_TRAIT_LENGTH, matchSubscriptions } from '../../../src/broker/telemetry/subscriptions.ts';
 
 type Settings = Readonly<Record<string, string>>;
 

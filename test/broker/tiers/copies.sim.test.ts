@@ -1,6 +1,6 @@
 /** A second cluster on copied disks, which reaches the original's store. */
 import { expect, it } from 'vitest';
-import { RENEW_MS } from '../../../src/broker/remote/tiers/probe.ts';
+import { RENEW_MS } from '../../../src/features/tiers/probe.ts';
 import { TIERED, TieredWorld } from './tiered-world.ts';
 
 const DELAY_MS = 3 * RENEW_MS;

@@ -1,6 +1,6 @@
 /** Tiers, backups and restores on a bucket with a retention policy, which neither replaces nor deletes a young object. */
 import { describe, expect, it } from 'vitest';
-import { PROBE_GRACE_MS, RENEW_MS } from '../../../src/broker/remote/tiers/probe.ts';
+import { PROBE_GRACE_MS, RENEW_MS } from '../../../src/features/tiers/probe.ts';
 import { values as keyedValues, RestoreWorld } from '../restore/world.ts';
 import { DELETE_DELAY_MS, TIERED, TieredWorld, URL, values } from './tiered-world.ts';
 

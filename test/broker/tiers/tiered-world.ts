@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
 import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
-import { decodeManifest, type Manifest } from '../../../src/broker/remote/manifest.ts';
+import { decodeManifest, type Manifest } from '../../../src/bucket/manifest.ts';
 import type { SimObjectStore } from '../../../src/testing/world/object-store.ts';
 import { batch } from '../batches.ts';
 import { SimWorld, type Topic } from '../sim-world.ts';

@@ -1,7 +1,7 @@
 /** When records enter the bucket, and when they leave the disks and the bucket. */
 import { expect, it } from 'vitest';
-import { backupKey, parseLogObject } from '../../../src/broker/remote/keys.ts';
-import { PROBE_GRACE_MS } from '../../../src/broker/remote/tiers/probe.ts';
+import { backupKey, parseLogObject } from '../../../src/bucket/keys.ts';
+import { PROBE_GRACE_MS } from '../../../src/features/tiers/probe.ts';
 import { AUDIT_MS, DELETE_DELAY_MS, TIERED, TieredWorld, URL, values } from './tiered-world.ts';
 
 const KEEPS_LOCAL = { ...TIERED, 'local.retention.ms': '-2' };

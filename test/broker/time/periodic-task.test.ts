@@ -1,5 +1,5 @@
 import { beforeEach, expect, it } from 'vitest';
-import { PeriodicTask } from '../../../src/broker/time/periodic-task.ts';
+import { PeriodicTask } from '../../../src/base/periodic-task.ts';
 import { ManualEnvironment, settled } from '../manual-environment.ts';
 
 const INTERVAL_MS = 1_000;

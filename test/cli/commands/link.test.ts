@@ -1,8 +1,8 @@
 /** `flotilla link` against a mock of `admin.links`. link.sim.test.ts runs it against two clusters. */
 import { PassThrough } from 'node:stream';
 import { expect, it, vi } from 'vitest';
-import { NO_STATUS } from '../../../src/broker/links/mirrors/status.ts';
 import { type Client, FlotillaError, type LinkAdmin, type LinkFinding, type MirrorTopic } from '../../../src/client/index.ts';
+import { NO_STATUS } from '../../../src/features/links/mirrors/status.ts';
 import { flotilla, type Setting } from '../command-line.ts';
 
 const CHECK = { sourceClusterId: 'east', isSourceFlotilla: false, topics: 2, partitions: 3, findings: [] };

@@ -1,6 +1,6 @@
 /** Examples of each goal of the balancer, and of when it holds back. any-cluster.sim.test.ts checks its promises on random clusters. */
 import { describe, expect, test } from 'vitest';
-import { describeBlockedMoves } from '../../../src/base/blocked-moves.ts';
+import { describeBlockedMoves } from '../../../src/contracts/blocked-moves.ts';
 import { checkRoom } from '../../../src/controller/balancer/admission.ts';
 import { MOVES_AT_A_TIME } from '../../../src/controller/balancer/review.ts';
 import { PEAK_PERIOD_MS } from '../../../src/controller/balancer/usage-reports.ts';

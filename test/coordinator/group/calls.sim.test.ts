@@ -6,7 +6,7 @@ import { noGroups } from '../../../src/coordinator/group/state/apply.ts';
 import type { MemberDetails } from '../../../src/coordinator/group/state/image.ts';
 import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { groupCodec, MAX_DECISION_BYTES } from '../../../src/coordinator/group/state/records.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { encodeRecords } from '../../../src/rsm/codec.ts';
 import { outcome, settled } from '../../rsm/fakes.ts';
 import { Stream, World } from './coordinator-world.ts';

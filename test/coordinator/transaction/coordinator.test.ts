@@ -5,7 +5,7 @@ import type { TopicId } from '../../../src/base/ids.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { TransactionCoordinator } from '../../../src/coordinator/transaction/coordinator.ts';
 import { WAIT_SLICE_MS } from '../../../src/coordinator/transaction/marker-writer.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import type { ReplicaOwner } from '../../../src/raft/types.ts';
 import type { Marker } from '../../../src/record/marker.ts';
 import type { StateMachineReplica } from '../../../src/rsm/types.ts';

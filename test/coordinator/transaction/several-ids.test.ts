@@ -4,7 +4,7 @@ import { silentLogger } from '../../../src/base/environment.ts';
 import { type PartitionKey, partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
 import { TransactionCoordinator } from '../../../src/coordinator/transaction/coordinator.ts';
 import type { TransactionalProducer } from '../../../src/coordinator/transaction/participant.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import type { Marker, TransactionOutcome } from '../../../src/record/marker.ts';
 import type { StateMachineReplica } from '../../../src/rsm/types.ts';
 import { ManualEnvironment, settled } from '../../broker/manual-environment.ts';

@@ -1,6 +1,6 @@
 /** Calls each method of a source that has the topic `orders`, with the records a, b and c and with `retention.ms=123456`. */
 import { expect } from 'vitest';
-import type { LinkSource } from '../../../src/broker/links/mirrors/source.ts';
+import type { LinkSource } from '../../../src/features/links/mirrors/source.ts';
 import { NEVER } from './mock-broker.ts';
 
 /** Resolves with the position of the topic's one partition, and with what only the test knows to be right. */

@@ -1,6 +1,6 @@
 /** A link's fetches against a mock of a broker: sessions, turns, limits and quotas. */
 import { expect, test } from 'vitest';
-import type { FetchPosition } from '../../../src/broker/links/mirrors/source.ts';
+import type { FetchPosition } from '../../../src/features/links/mirrors/source.ts';
 import { fetch } from '../../../src/kafka/api/fetch.ts';
 import type { Written } from '../../../src/kafka/wire/codec.ts';
 import { failure, KAFKA_2_1, MockBroker, NEVER, TOPIC_ID } from './mock-broker.ts';

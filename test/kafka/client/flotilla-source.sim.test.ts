@@ -1,6 +1,6 @@
 /** The client of links against a simulated broker with logins and ACLs. */
 import { expect, test } from 'vitest';
-import { callSource } from '../../../src/broker/links/mirrors/source-call.ts';
+import { callSource } from '../../../src/features/links/mirrors/source-call.ts';
 import { linkCall } from '../../../src/kafka/api/link-call.ts';
 import { apis } from '../../../src/kafka/apis.ts';
 import { CLOSED, ClosedCluster } from '../../broker/access/closed-cluster.ts';

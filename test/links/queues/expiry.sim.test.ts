@@ -1,6 +1,6 @@
 /** Queues that expire at a link's source, and the queues of mirrors, which have no workers. */
 import { expect, test } from 'vitest';
-import { portableChanges } from '../../../src/broker/links/mirrors/queues/portable.ts';
+import { portableChanges } from '../../../src/features/links/mirrors/queues/portable.ts';
 import { changeCodec } from '../../../src/queue/changes.ts';
 import { encodeRecords } from '../../../src/rsm/codec.ts';
 import { CONFIGS, jobsOf, QUEUE, Side, startClusters } from './scene.ts';

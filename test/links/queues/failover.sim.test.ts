@@ -1,6 +1,6 @@
 /** A failover with queues that are older or newer than the records, and what the copying costs. */
 import { expect, test } from 'vitest';
-import { PART_BYTES } from '../../../src/broker/links/mirrors/queues/updates.ts';
+import { PART_BYTES } from '../../../src/features/links/mirrors/queues/updates.ts';
 import { joinSnapshot } from '../../../src/queue/snapshot.ts';
 import { CONFIGS, jobsOf, QUEUE, Side, SYNC_MS, startClusters, valuesOf } from './scene.ts';
 

@@ -1,7 +1,7 @@
 /** The start offsets of share groups. A mock stands for Apache Kafka, and a Flotilla answers Kafka's requests. */
 import { expect, test, vi } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { CutKeeper } from '../../../src/broker/links/operations/cuts/keeper.ts';
+import { CutKeeper } from '../../../src/features/links/controller/cuts/keeper.ts';
 import { kindsOf } from '../follow-world.ts';
 import { TOPIC } from '../mock-source.ts';
 import { LINK, MockWorld } from '../mock-world.ts';

@@ -1,8 +1,8 @@
 /** Compares logs in memory. The oracle is the table of keys that a read_committed consumer builds from each. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { compareAll, compareSamples } from '../../../src/broker/links/verify/compare-logs.ts';
-import { LogPair } from '../../../src/broker/links/verify/log-pair.ts';
+import { compareAll, compareSamples } from '../../../src/features/links/verify/compare-logs.ts';
+import { LogPair } from '../../../src/features/links/verify/log-pair.ts';
 import { nodeCompressions } from '../../../src/platform/compression/codecs.ts';
 import { crc32c } from '../../../src/platform/crc32c.ts';
 import { readBatchHeader, stampBatch } from '../../../src/record/batch.ts';

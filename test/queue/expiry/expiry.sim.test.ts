@@ -1,7 +1,7 @@
 /** Which abandoned queues expire, and what a worker finds when it returns. */
 import { setTimeout as delay } from 'node:timers/promises';
 import { describe, expect } from 'vitest';
-import { MAX_EXPIRED_POSITIONS } from '../../../src/broker/queues/expiry-rules.ts';
+import { MAX_EXPIRED_POSITIONS } from '../../../src/features/queues/expiry-rules.ts';
 import { name, upTo } from '../limits/scene.ts';
 import { type ExpiryScene, expiryScenario, RETENTION_MS } from './scene.ts';
 

@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { simulate } from 'flotilla/testing';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { LedQueues } from '../../../src/broker/queues/led-queues.ts';
+import { LedQueues } from '../../../src/features/queues/led-queues.ts';
 import { name, upTo } from '../limits/scene.ts';
 import { CHECK_MS, EXPIRY_SETTINGS, expiryScenario, RETENTION_MS } from './scene.ts';
 

@@ -5,7 +5,7 @@ import { simulate, type TestCluster } from 'flotilla/testing';
 import { describe, expect, test, vi } from 'vitest';
 import { misplacedIds, movedIds } from '../../../src/admin/flows/job-ids.ts';
 import { silentLogger } from '../../../src/base/environment.ts';
-import { ChangeWriter } from '../../../src/broker/queues/change-writer.ts';
+import { ChangeWriter } from '../../../src/features/queues/change-writer.ts';
 
 const name = { topic: 'jobs', group: 'workers' };
 const SHORT = { 'flotilla.job.id.window.ms': '5s' };

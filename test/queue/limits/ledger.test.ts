@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { PermitLedger } from '../../../src/broker/queues/limits/ledger.ts';
-import { TokenBucket } from '../../../src/broker/queues/limits/token-bucket.ts';
+import { PermitLedger } from '../../../src/features/queues/limits/ledger.ts';
+import { TokenBucket } from '../../../src/features/queues/limits/token-bucket.ts';
 
 /** A limit of one job on the partitions a and b. */
 function start(counted = ['a', 'b']) {

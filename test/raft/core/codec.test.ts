@@ -3,10 +3,10 @@ import { describe, expect, test } from 'vitest';
 import { writeInt32 } from '../../../src/base/big-endian.ts';
 import { crc32 } from '../../../src/base/crc32.ts';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
-import { CHAIN_START } from '../../../src/raft/core/chain.ts';
-import { decodeConfiguration, encodeConfiguration, membersOf, proposalOf } from '../../../src/raft/core/configuration.ts';
-import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { decodeEntry, entryOf, entrySize, makeEntry } from '../../../src/raft/core/entry-codec.ts';
+import { CHAIN_START } from '../../../src/entry/chain.ts';
+import { decodeEntry, entryOf, entrySize, makeEntry } from '../../../src/entry/codec.ts';
+import { decodeConfiguration, encodeConfiguration, membersOf, proposalOf } from '../../../src/entry/configuration.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../../src/entry/entry.ts';
 
 const ascii = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const hex = (bytes: Uint8Array) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { proposalOf } from '../../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { entryOf } from '../../../src/raft/core/entry-codec.ts';
+import { entryOf } from '../../../src/entry/codec.ts';
+import { proposalOf } from '../../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import type { LogCheck } from '../../../src/raft/core/types.ts';
 import { configurationOf } from '../../sim/core/simulated-replica.ts';
 import { OneCore, type ReadyOutput, sent } from './one-core.ts';

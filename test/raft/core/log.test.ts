@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
-import { proposalOf } from '../../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { entryOf, entrySize } from '../../../src/raft/core/entry-codec.ts';
+import { LOG_ORIGIN } from '../../../src/entry/chain.ts';
+import { entryOf, entrySize } from '../../../src/entry/codec.ts';
+import { proposalOf } from '../../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
+import type { TermStart } from '../../../src/entry/types.ts';
 import { RaftLog } from '../../../src/raft/core/log.ts';
-import type { TermStart } from '../../../src/raft/core/types.ts';
 import { configurationOf, memberOf } from '../../sim/core/simulated-replica.ts';
 
 /** The operations on a log. `n` gives the distance or the amount. */

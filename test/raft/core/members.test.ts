@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
-import { entryOf } from '../../../src/raft/core/entry-codec.ts';
+import { entryOf } from '../../../src/entry/codec.ts';
+import type { Configuration, Member } from '../../../src/entry/types.ts';
 import { enter, isJoint, isVoter, leave, type Members, nextMembers } from '../../../src/raft/core/membership.ts';
-import type { Configuration, Member } from '../../../src/raft/core/types.ts';
 import { memberOf } from '../../sim/core/simulated-replica.ts';
 import { OneCore, proposalOfBytes, sent } from './one-core.ts';
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import { seeds, upTo } from '../../seeds.ts';
 import { MixedGroup, type StoredReplica } from './mixed-group.ts';
 

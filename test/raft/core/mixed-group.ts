@@ -4,7 +4,7 @@
  * had. Then the originals continue alone.
  */
 import { InvariantError } from '../../../src/base/assert.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import type { RaftCore } from '../../../src/raft/core/raft.ts';
 import type { Message } from '../../../src/raft/core/types.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';

@@ -1,9 +1,10 @@
 /** A single replica. The test acts as its peers and its disk, and sees all of its output. */
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { LOG_ORIGIN } from '../../../src/entry/chain.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
+import type { Proposal } from '../../../src/entry/types.ts';
 import { RaftCore } from '../../../src/raft/core/raft.ts';
-import type { Message, PersistUnit, Proposal, RaftOptions, Ready, SoftState } from '../../../src/raft/core/types.ts';
+import type { Message, PersistUnit, RaftOptions, Ready, SoftState } from '../../../src/raft/core/types.ts';
 import { configurationOf } from '../../sim/core/simulated-replica.ts';
 import { makeLog } from './script.ts';
 

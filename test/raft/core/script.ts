@@ -22,11 +22,12 @@
  *   quiesce FROM TO term=T commit=C                         puts a custom last heartbeat before quiescence into the network
  */
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
+import { LOG_ORIGIN } from '../../../src/entry/chain.ts';
+import { makeEntry } from '../../../src/entry/codec.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
+import type { HardState, InitialLog, LogPosition, Member } from '../../../src/entry/types.ts';
 import type { RaftCore } from '../../../src/raft/core/raft.ts';
-import type { HardState, InitialLog, LogPosition, Member, Message, PersistUnit, Ready } from '../../../src/raft/core/types.ts';
+import type { Message, PersistUnit, Ready } from '../../../src/raft/core/types.ts';
 import { configurationOf, memberOf } from '../../sim/core/simulated-replica.ts';
 import { type Record, RecordedCore } from '../../spec/recorder.ts';
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import type { PersistUnit } from '../../../src/raft/core/types.ts';
 import { OneCore } from './one-core.ts';
 import { makeLog } from './script.ts';

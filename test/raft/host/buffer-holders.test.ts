@@ -1,7 +1,7 @@
 /** Which payloads a replica frees once they are in segments. */
 import { expect, test } from 'vitest';
 import { countReferences, release } from '../../../src/base/counted-buffers.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { Cluster, command } from './cluster.ts';
 
 test.each([

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { ReplicaId } from '../../../src/base/ids.ts';
 import { ByteRateLimiter } from '../../../src/base/rate-limiter.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import { UNNUMBERED } from '../../../src/raft/core/lane.ts';
 import { CatchUp } from '../../../src/raft/loop/catch-up.ts';
 import { FollowerWindows } from '../../../src/raft/loop/follower-windows.ts';

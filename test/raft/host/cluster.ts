@@ -9,10 +9,10 @@ import {
   type ReplicaId,
   type TopicId,
 } from '../../../src/base/ids.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
+import type { Configuration, Proposal } from '../../../src/entry/types.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
 import { crc32c } from '../../../src/platform/crc32c.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import type { Configuration, Proposal } from '../../../src/raft/core/types.ts';
 import { createRaftHost } from '../../../src/raft/raft-host.ts';
 import type { RaftReplica } from '../../../src/raft/replica/replica.ts';
 import { defaultRaftHostSettings, type RaftHostSettings } from '../../../src/raft/settings.ts';

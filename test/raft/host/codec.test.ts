@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { GroupKey, ReplicaId } from '../../../src/base/ids.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import type { Message } from '../../../src/raft/core/types.ts';
 import {
   decodeFrame,

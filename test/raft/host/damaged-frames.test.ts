@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
+import { makeEntry } from '../../../src/entry/codec.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
 import { crc32c } from '../../../src/platform/crc32c.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
-import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
 import { areEntriesIntact, verifyFrame, withChecksums } from '../../../src/raft/frames/checksums.ts';
 import { decodeFrame, encodeFrames, PART_BYTES } from '../../../src/raft/frames/codec.ts';
 import { storedCrc } from '../../../src/record/batch.ts';

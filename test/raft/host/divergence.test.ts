@@ -3,9 +3,9 @@
 import { afterEach, expect, test } from 'vitest';
 import { crc32 } from '../../../src/base/crc32.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
-import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
-import type { Configuration } from '../../../src/raft/core/types.ts';
+import { makeEntry } from '../../../src/entry/codec.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
+import type { Configuration } from '../../../src/entry/types.ts';
 import { decodeFrame } from '../../../src/raft/frames/codec.ts';
 import { brokers, Cluster, configurationOf, groupKey, replicaIdOf } from './cluster.ts';
 

@@ -1,5 +1,5 @@
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
+import { makeEntry } from '../../../src/entry/codec.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 
 /** One-record batches after `prevIndex`. */
 export function entriesAfter(prevIndex: number, atTerm: number, payloads: readonly Uint8Array[]): Entry[] {

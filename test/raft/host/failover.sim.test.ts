@@ -1,7 +1,7 @@
 /** The failure of a broker that leads many groups: how many writes the elections take, and their order. */
 import { expect, test } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import type { Configuration } from '../../../src/raft/core/types.ts';
+import type { Configuration } from '../../../src/entry/types.ts';
 import { decodeFrame } from '../../../src/raft/frames/codec.ts';
 import { brokers, Cluster, configurationOf, groupKey, METADATA } from './cluster.ts';
 

@@ -1,10 +1,10 @@
 import type { Environment } from '../../../src/base/environment.ts';
 import type { DirectoryId, GroupKey } from '../../../src/base/ids.ts';
 import { LatencyHistogram } from '../../../src/base/latency-histogram.ts';
-import { decodeConfiguration } from '../../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { entrySize } from '../../../src/raft/core/entry-codec.ts';
-import type { HardState } from '../../../src/raft/core/types.ts';
+import { entrySize } from '../../../src/entry/codec.ts';
+import { decodeConfiguration } from '../../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
+import type { HardState } from '../../../src/entry/types.ts';
 import { type LogTerm, termBegunBy } from '../../../src/storage/log/terms.ts';
 import type { PartitionLog, Storage, WalWrite, WriteAheadLog } from '../../../src/storage/types.ts';
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
-import type { Configuration, Member } from '../../../src/raft/core/types.ts';
+import type { Configuration, Member } from '../../../src/entry/types.ts';
 import { decodeFrame, encodeFrames } from '../../../src/raft/frames/codec.ts';
 import { brokers, Cluster, configurationOf, groupKey, replicaIdOf } from './cluster.ts';
 

@@ -1,7 +1,8 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
-import type { Configuration, Message } from '../../../src/raft/core/types.ts';
+import type { Configuration } from '../../../src/entry/types.ts';
+import type { Message } from '../../../src/raft/core/types.ts';
 import { decodeFrame, encodeFrames } from '../../../src/raft/frames/codec.ts';
 import { decodeHeartbeat } from '../../../src/raft/liveness/heartbeat-codec.ts';
 import type { Lane } from '../../../src/raft/types.ts';

@@ -1,9 +1,10 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
-import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
-import type { Configuration, Message } from '../../../src/raft/core/types.ts';
+import { makeEntry } from '../../../src/entry/codec.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
+import type { Configuration } from '../../../src/entry/types.ts';
+import type { Message } from '../../../src/raft/core/types.ts';
 import { decodeFrame, encodeFrames } from '../../../src/raft/frames/codec.ts';
 import { brokers, Cluster, command, configurationOf, groupKey, replicaIdOf } from './cluster.ts';
 

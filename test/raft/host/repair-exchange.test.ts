@@ -2,7 +2,7 @@ import { beforeEach, describe, expect, test } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId, ReplicaId } from '../../../src/base/ids.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import { decodeRepairMessage, type EntriesResponse, encodeRepairMessage, type RepairMessage } from '../../../src/raft/repair/codec.ts';
 import { RepairExchange } from '../../../src/raft/repair/exchange.ts';
 import type { RaftReplica } from '../../../src/raft/replica/replica.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { BrokerId } from '../../../src/base/ids.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import type { SimDisk } from '../../../src/testing/world/disk.ts';
 import { cleanBy, fateOf, seeded } from '../../storage/fixture.ts';

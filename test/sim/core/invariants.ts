@@ -1,5 +1,6 @@
-import type { Entry } from '../../../src/raft/core/entry.ts';
-import type { Member, Message, ReadState } from '../../../src/raft/core/types.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
+import type { Member } from '../../../src/entry/types.ts';
+import type { Message, ReadState } from '../../../src/raft/core/types.ts';
 import { checkPromise } from './promises.ts';
 import type { SimulatedReplica } from './simulated-replica.ts';
 

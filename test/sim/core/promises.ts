@@ -1,4 +1,4 @@
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import type { Message } from '../../../src/raft/core/types.ts';
 
 /** What is on a replica's disk. */

@@ -1,6 +1,6 @@
 import { FlotillaError } from '../../../src/base/errors.ts';
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import type { Members } from '../../../src/raft/core/membership.ts';
 import type { EntriesReadRequest, Message, Role } from '../../../src/raft/core/types.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';

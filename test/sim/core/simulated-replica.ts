@@ -1,9 +1,10 @@
 import type { BrokerId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
-import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
-import { decodeConfiguration, membersOf } from '../../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { LOG_ORIGIN } from '../../../src/entry/chain.ts';
+import { decodeConfiguration, membersOf } from '../../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
+import type { Configuration, HardState, Member, TermStart } from '../../../src/entry/types.ts';
 import type { RaftCore } from '../../../src/raft/core/raft.ts';
-import type { Configuration, HardState, Member, Message, PersistUnit, TermStart } from '../../../src/raft/core/types.ts';
+import type { Message, PersistUnit } from '../../../src/raft/core/types.ts';
 import type { SeededRandom } from '../../../src/testing/world/random.ts';
 import { type Record, RecordedCore } from '../../spec/recorder.ts';
 

@@ -1,5 +1,8 @@
 /** Reads the simulated bucket without requests, so that checking it changes nothing in the world. */
 import { concat } from '../../../src/base/bytes.ts';
+import { type BlockCodec, type BlockReference, openBlock, openBlocks } from '../../../src/bucket/blocks.ts';
+import { clusterOf, packKey } from '../../../src/bucket/keys.ts';
+import { decodeManifest, decodePage, type ManifestRow, objectKeyOf } from '../../../src/bucket/manifest.ts';
 import {
   type BackupRoot,
   backupPartitionKey,
@@ -8,10 +11,7 @@ import {
   decodeTable,
   type PackRange,
   packRangesOf,
-} from '../../../src/broker/remote/backup/format.ts';
-import { type BlockCodec, type BlockReference, openBlock, openBlocks } from '../../../src/broker/remote/blocks.ts';
-import { clusterOf, packKey } from '../../../src/broker/remote/keys.ts';
-import { decodeManifest, decodePage, type ManifestRow, objectKeyOf } from '../../../src/broker/remote/manifest.ts';
+} from '../../../src/features/backups/backup/format.ts';
 import { decodeImage } from '../../../src/metadata/checkpoint.ts';
 import type { RemoteTier } from '../../../src/storage/log/remote-tier.ts';
 import type { SimObjectStore } from '../../../src/testing/world/object-store.ts';

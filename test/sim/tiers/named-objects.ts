@@ -1,7 +1,7 @@
 /** Checks that the bucket has every object that a committed manifest or a kept backup names, and that no object ever changes. */
 import { isSameBytes } from '../../../src/base/bytes.ts';
 import { decodeGroupKey, formatGroupKey, type GroupKey } from '../../../src/base/ids.ts';
-import { objectKeyOf } from '../../../src/broker/remote/manifest.ts';
+import { objectKeyOf } from '../../../src/bucket/manifest.ts';
 import type { MetadataImage } from '../../../src/metadata/image.ts';
 import type { Replica } from '../../../src/raft/types.ts';
 import type { RemoteTier } from '../../../src/storage/log/remote-tier.ts';

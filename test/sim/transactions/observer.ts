@@ -8,7 +8,7 @@ import type { Partition } from '../../../src/broker/partition/partition.ts';
 import type { Partitions } from '../../../src/broker/partition/partitions.ts';
 import { codec, type TransactionRecord } from '../../../src/coordinator/transaction/records.ts';
 import { isEnding } from '../../../src/coordinator/transaction/transaction.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { RaftReplica } from '../../../src/raft/replica/replica.ts';
 import type { Replica } from '../../../src/raft/types.ts';
 import { decodeBatch, readBatchHeader } from '../../../src/record/batch.ts';

@@ -1,12 +1,12 @@
 /** NUMERIC, INTERVAL, JSON and ISO times in the formats and in sorted stores. */
 
 import { expect, test, vi } from 'vitest';
+import { columnAt } from '../../../src/sql/binding/fields.ts';
 import { MemoryRegistry } from '../../../src/sql/cases/registry.ts';
+import { sortTextOf } from '../../../src/sql/execution/sort-text.ts';
 import { comparatorOf } from '../../../src/sql/expressions/compare.ts';
 import { exactLayoutOf } from '../../../src/sql/formats/exact-layout.ts';
 import { openWriter } from '../../../src/sql/formats/index.ts';
-import { columnAt } from '../../../src/sql/plan/fields.ts';
-import { sortTextOf } from '../../../src/sql/topology/sort-text.ts';
 import {
   BIGINT,
   DATE,

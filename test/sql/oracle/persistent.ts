@@ -1,5 +1,5 @@
 /** Runs a SELECT as a persistent query over the records of a {@link World}. */
-import { buildTopology } from '../../../src/sql/topology/build.ts';
+import { buildTopology } from '../../../src/sql/ksql/topology/build.ts';
 import { MemoryRun, type WrittenRecord } from '../../../src/streams/memory-run.ts';
 import { caseOptions } from '../host.ts';
 import type { World } from '../pull/world.ts';

@@ -1,14 +1,14 @@
 /** Whether a query reads the change events of a captured topic, or the rows of its table. */
 import { beforeAll, expect, test, vi } from 'vitest';
 import type { Source } from '../../../src/sql/catalog/source.ts';
+import { RowDecoder } from '../../../src/sql/execution/records.ts';
 import { describeCapturedTable } from '../../../src/sql/guess/captured-table.ts';
-import { Planner } from '../../../src/sql/pull/plan/planner.ts';
-import { planSelect } from '../../../src/sql/pull/plan/select.ts';
+import { Planner } from '../../../src/sql/relational/planner.ts';
+import { planSelect } from '../../../src/sql/relational/select.ts';
 import { sourcesReadBy } from '../../../src/sql/statements/query-sources.ts';
 import { type ResolveOptions, resolveQuery, resolveUndeclaredSource } from '../../../src/sql/statements/resolve.ts';
 import { Session } from '../../../src/sql/statements/session.ts';
 import type { StatementOf } from '../../../src/sql/syntax/tree.ts';
-import { RowDecoder } from '../../../src/sql/topology/records.ts';
 import { answer, capture } from './capture.ts';
 import { World } from './world.ts';
 

@@ -2,8 +2,8 @@
 
 import { expect, test, vi } from 'vitest';
 import { frame } from '../../../src/schema/framing.ts';
+import { timeReaderOf } from '../../../src/sql/execution/records.ts';
 import { HTTP_STYLE, jsonWriterOf } from '../../../src/sql/formats/json-text.ts';
-import { timeReaderOf } from '../../../src/sql/topology/records.ts';
 import { caseOptions } from '../host.ts';
 import { collected, World } from './world.ts';
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { MAX_KEYS } from '../../../src/sql/pull/plan/scan-bounds.ts';
-import { withWindow } from '../../../src/sql/topology/keys.ts';
+import { withWindow } from '../../../src/sql/execution/keys.ts';
+import { MAX_KEYS } from '../../../src/sql/relational/scan-bounds.ts';
 import { upTo } from '../../seeds.ts';
 import { SHOP, textOf, World } from './world.ts';
 

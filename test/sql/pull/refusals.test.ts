@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { SqlError } from '../../../src/sql/errors.ts';
-import { MAX_SELECTS } from '../../../src/sql/pull/plan/planner.ts';
+import { MAX_SELECTS } from '../../../src/sql/relational/planner.ts';
 import { upTo } from '../../seeds.ts';
 import { KSQLDB, SHOP, World } from './world.ts';
 

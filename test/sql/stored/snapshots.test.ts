@@ -4,7 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Catalog } from '../../../src/sql/catalog/catalog.ts';
-import { PLAN_VERSION } from '../../../src/sql/plan/steps.ts';
+import { PLAN_VERSION } from '../../../src/sql/ksql/plan/steps.ts';
 import { worldOf } from '../oracle/oracle.ts';
 import { entriesAfter, planIn, resume, type Snapshot } from './snapshots.ts';
 

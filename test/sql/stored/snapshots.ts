@@ -5,11 +5,11 @@
  */
 import { MemoryTopics } from '../../../src/sql/cases/memory-topics.ts';
 import { Catalog, type CatalogEntry } from '../../../src/sql/catalog/catalog.ts';
-import { type Plan, sourcesOf } from '../../../src/sql/plan/steps.ts';
+import { type Plan, sourcesOf } from '../../../src/sql/ksql/plan/steps.ts';
+import { buildTopology } from '../../../src/sql/ksql/topology/build.ts';
 import { type CatalogStatement, prepareChange } from '../../../src/sql/statements/change.ts';
 import { Session } from '../../../src/sql/statements/session.ts';
 import { parseScript } from '../../../src/sql/syntax/parser.ts';
-import { buildTopology } from '../../../src/sql/topology/build.ts';
 import { MemoryRun, type WrittenRecord } from '../../../src/streams/memory-run.ts';
 import { withPrefix } from '../../../src/streams/state/disk.ts';
 import { caseOptions } from '../host.ts';

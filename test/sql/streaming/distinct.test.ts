@@ -1,6 +1,6 @@
 /** Aggregates with DISTINCT store their values one by one. */
 import { expect, test } from 'vitest';
-import type { Plan } from '../../../src/sql/plan/steps.ts';
+import type { Plan } from '../../../src/sql/ksql/plan/steps.ts';
 import { SeededRandom } from '../../../src/testing/world/random.ts';
 import { KSQLDB } from '../pull/world.ts';
 import { entriesAfter, planIn, resume, type Snapshot } from '../stored/snapshots.ts';

@@ -1,7 +1,7 @@
 /** The defaults of joins and windows, for rows that come out of order. */
 import { expect, it } from 'vitest';
-import type { Plan } from '../../../src/sql/plan/steps.ts';
-import { timeFlawsOf } from '../../../src/sql/plan/time-flaws.ts';
+import type { Plan } from '../../../src/sql/ksql/plan/steps.ts';
+import { timeFlawsOf } from '../../../src/sql/ksql/plan/time-flaws.ts';
 import { folded, type Input, outcome, results, SHOP } from './run.ts';
 
 const HOUR = 3_600_000;

@@ -1,9 +1,9 @@
 /** The first rows of each group, against a model that sorts all rows. */
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { columnAt } from '../../../src/sql/binding/fields.ts';
+import { sortTextOf } from '../../../src/sql/execution/sort-text.ts';
 import { comparatorOf } from '../../../src/sql/expressions/compare.ts';
-import { columnAt } from '../../../src/sql/plan/fields.ts';
-import { sortTextOf } from '../../../src/sql/topology/sort-text.ts';
 import { BIGINT, DOUBLE, decimalOf, type SqlType, STRING, type Value } from '../../../src/sql/types.ts';
 import { Decimal } from '../../../src/values/decimal.ts';
 import { int64Of } from '../../../src/values/types.ts';

@@ -5,8 +5,8 @@
 import { noAsyncContexts } from '../../../src/base/async-context.ts';
 import { type Environment, silentLogger } from '../../../src/base/environment.ts';
 import type { PersistentQuery } from '../../../src/sql/catalog/catalog.ts';
+import { buildTopology } from '../../../src/sql/ksql/topology/build.ts';
 import { finishBuild } from '../../../src/sql/statements/views.ts';
-import { buildTopology } from '../../../src/sql/topology/build.ts';
 import { bytesOfData } from '../../../src/streams/memory-run.ts';
 import type { Definition } from '../../../src/streams/runtime/definition.ts';
 import { MemoryDisk } from '../../../src/streams/state/disk.ts';

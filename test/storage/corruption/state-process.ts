@@ -1,6 +1,6 @@
 /** Opens data directories in a child process, because LevelDB may abort it. All starts share one process until it dies. */
 import { type ChildProcess, fork } from 'node:child_process';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 
 /** The content of a group's log. */
 export interface WordsLog {

@@ -7,8 +7,8 @@
 import { must } from '../../../src/base/assert.ts';
 import { FlotillaError, messageOf } from '../../../src/base/errors.ts';
 import type { BrokerId } from '../../../src/base/ids.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { crc32 } from '../../../src/platform/crc32.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import { encodeTombstoneFloor } from '../../../src/storage/log/tombstone-floor.ts';
 import { batchMaxTimestampAt } from '../../../src/storage/payload.ts';

@@ -1,7 +1,7 @@
 /** After a power cut, a directory must hold everything that was acknowledged, whatever was in flight. */
 import { must } from '../../../src/base/assert.ts';
 import type { GroupKey, ReplicaId } from '../../../src/base/ids.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { decodeLogStart } from '../../../src/storage/log/start.ts';
 import type { BrokerStorage } from '../../../src/storage/storage.ts';
 import type { PartitionLog } from '../../../src/storage/types.ts';

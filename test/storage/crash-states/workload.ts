@@ -7,7 +7,7 @@
 import { countReferences, release } from '../../../src/base/counted-buffers.ts';
 import { randomBelow } from '../../../src/base/environment.ts';
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { MAX_HELD_MS } from '../../../src/storage/log/held-tails.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import type { BrokerStorage, StorageSettings } from '../../../src/storage/storage.ts';

@@ -1,6 +1,6 @@
 /** The report on a damaged segment: where the damage is, what it is, and which entries it affects. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { checkSegment, type Damage, kindName, listSegments, storedEntries } from '../../../src/storage/inspection/log.ts';
 import { CleanedSegment } from '../../../src/storage/segment/cleaned.ts';
 import { type IndexRow, putIndexRow, readIndexRow } from '../../../src/storage/segment/rows.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { type Random, randomBelow } from '../../../src/base/environment.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import { further } from '../../variants.ts';
 import { A, bytesOf, chainOf, entriesFrom, Fixture, REPLICA, seeded, write } from '../fixture.ts';
 

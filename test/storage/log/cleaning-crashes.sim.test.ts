@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { readStored } from '../../../src/storage/inspection/directory.ts';
 import { type Damage, storedEntries } from '../../../src/storage/inspection/log.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';

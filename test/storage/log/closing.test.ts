@@ -2,7 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { INDEX_ROW_BYTES } from '../../../src/storage/segment/rows.ts';
 import { A, bytesOf, chainOf, entriesFrom, Fixture, flushed, groupKey, last, nextEntry, REPLICA, settings, write } from '../fixture.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { A, bytesOf, chainOf, entriesFrom, Fixture, groupKey, last, nextEntry, REPLICA, settings, write } from '../fixture.ts';
 
 /** Returns the no-ops of `count` elections. */

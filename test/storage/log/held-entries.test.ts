@@ -2,8 +2,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { countReferences, release } from '../../../src/base/counted-buffers.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { entrySize } from '../../../src/raft/core/entry-codec.ts';
+import { entrySize } from '../../../src/entry/codec.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { BLOCK_MEMORY, ENTRY_MEMORY, LogTail } from '../../../src/storage/log/tail.ts';
 import { WalGroup } from '../../../src/storage/wal/groups.ts';
 import { A, chainOf, nextEntry } from '../fixture.ts';

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
 import { countReferences, release } from '../../../src/base/counted-buffers.ts';
 import { findRetainedStart } from '../../../src/broker/maintenance/retention.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { MANY_LOGS, MAX_HELD_MS } from '../../../src/storage/log/held-tails.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import type { StorageSettings } from '../../../src/storage/storage.ts';

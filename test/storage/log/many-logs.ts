@@ -2,7 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import type { BrokerStorage, StorageSettings } from '../../../src/storage/storage.ts';
 import type { PartitionLog } from '../../../src/storage/types.ts';
 import { bytesOf, entriesFrom, Fixture, groupKey, nextEntry, REPLICA } from '../fixture.ts';

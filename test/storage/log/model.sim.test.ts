@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import type { BrokerStorage } from '../../../src/storage/storage.ts';

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
-import { encodeConfiguration } from '../../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { encodeConfiguration } from '../../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { A, bytesOf, chainOf, entriesFrom, Fixture, flushed, nextEntry, REPLICA, write } from '../fixture.ts';
 
 function concat(chunks: readonly Uint8Array[]): string {

@@ -1,6 +1,6 @@
 /** Readers see a single log, although parts of it are in segments, cleaned, or still in memory. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import type { BrokerStorage } from '../../../src/storage/storage.ts';
 import { A, cleanBy, Fixture, groupKey, nextEntry, REPLICA, write } from '../fixture.ts';

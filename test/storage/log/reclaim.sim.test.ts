@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import { decodeSnapshot } from '../../../src/storage/snapshot/record.ts';

@@ -2,8 +2,8 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
-import { encodeConfiguration } from '../../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { encodeConfiguration } from '../../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { loadLog } from '../../../src/storage/log/recovery.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import { encodeTombstoneFloor } from '../../../src/storage/log/tombstone-floor.ts';

@@ -1,6 +1,6 @@
 /** A log whose older records are in the bucket. */
 import { expect, it } from 'vitest';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import { encodeRemoteTier, type RemoteTier } from '../../../src/storage/log/remote-tier.ts';
 import { decodeSnapshot } from '../../../src/storage/snapshot/record.ts';

@@ -1,7 +1,7 @@
 /** When the memory for held tails is full, they go to files that all logs share. */
 import { describe, expect, it } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
-import { EntryKind } from '../../../src/raft/core/entry.ts';
+import { EntryKind } from '../../../src/entry/entry.ts';
 import { readDirectory } from '../../../src/storage/directory/identity.ts';
 import { withFile } from '../../../src/storage/disk/files.ts';
 import { readStored } from '../../../src/storage/inspection/directory.ts';

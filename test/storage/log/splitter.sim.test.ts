@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { directoryNameOf } from '../../../src/storage/directory/groups.ts';
 import { storedEntries } from '../../../src/storage/inspection/log.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { BrokerId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts';
-import { encodeConfiguration } from '../../../src/raft/core/configuration.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { encodeConfiguration } from '../../../src/entry/configuration.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import { decodeSnapshot } from '../../../src/storage/snapshot/record.ts';
 import type { BrokerStorage } from '../../../src/storage/storage.ts';

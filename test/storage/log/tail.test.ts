@@ -1,7 +1,7 @@
 /** How readers see entries that are not yet in a segment. */
 import { describe, expect, it } from 'vitest';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { LogTail } from '../../../src/storage/log/tail.ts';
 import { chainOf, last, nextEntry } from '../fixture.ts';
 

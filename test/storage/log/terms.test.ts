@@ -3,7 +3,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { must } from '../../../src/base/assert.ts';
 import { epochOfOffset } from '../../../src/broker/partition/leader-epochs.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { readFile } from '../../../src/storage/disk/files.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import { INDEX_ROW_BYTES } from '../../../src/storage/segment/rows.ts';

@@ -1,6 +1,6 @@
 /** When a log rolls a segment, and which entries wait to be written. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
+import { LOG_ORIGIN } from '../../../src/entry/chain.ts';
 import type { LogContext } from '../../../src/storage/log/context.ts';
 import type { SharedRuns } from '../../../src/storage/log/shared-runs.ts';
 import { LogTail } from '../../../src/storage/log/tail.ts';

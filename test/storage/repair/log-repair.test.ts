@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { writeInt64 } from '../../../src/base/big-endian.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
+import { makeEntry } from '../../../src/entry/codec.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import type { LogRepair } from '../../../src/storage/types.ts';
 import { filled } from '../cleaned-log.ts';
 import { A, type Fixture, nextEntry } from '../fixture.ts';

@@ -1,7 +1,7 @@
 /** A corrupt log that is repaired with entries from another replica. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { randomBelow } from '../../../src/base/environment.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import type { BrokerStorage } from '../../../src/storage/storage.ts';
 import type { LogRepair } from '../../../src/storage/types.ts';

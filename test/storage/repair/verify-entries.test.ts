@@ -1,7 +1,7 @@
 /** Which entries from a peer are accepted as this replica's own, judged by what remains of the originals and their neighbours. */
 import { describe, expect, it } from 'vitest';
 import { writeInt64 } from '../../../src/base/big-endian.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { type EntryEvidence, matchesRow, verifyEntries } from '../../../src/storage/repair/verify-entries.ts';
 import { type IndexRow, putIndexRow, readIndexRow } from '../../../src/storage/segment/rows.ts';
 import { chainOf, checksums, nextEntry } from '../fixture.ts';

@@ -1,7 +1,7 @@
 /** Headers of stored batches are read without their records to restore producer state. A row's checksum covers the whole header. */
 import { describe, expect, it } from 'vitest';
 import { readUint32, writeInt32 } from '../../../src/base/big-endian.ts';
-import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
+import { makeEntry } from '../../../src/entry/codec.ts';
 import { stampBatch, storedCrc } from '../../../src/record/batch.ts';
 import { MARKER_BYTES, MarkerBuilder } from '../../../src/record/marker.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
-import { LOG_ORIGIN } from '../../../src/raft/core/chain.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { makeEntry } from '../../../src/raft/core/entry-codec.ts';
+import { LOG_ORIGIN } from '../../../src/entry/chain.ts';
+import { makeEntry } from '../../../src/entry/codec.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { batchLengthAt, batchMaxTimestampAt, maxTimestampOf, payloadIntact } from '../../../src/storage/payload.ts';
 import { isOfRow, wholeBatches } from '../../../src/storage/segment/batches.ts';
 import { type IndexRow, putIndexRow, readIndexRow } from '../../../src/storage/segment/rows.ts';

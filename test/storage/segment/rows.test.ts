@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
-import { decodeEntry } from '../../../src/raft/core/entry-codec.ts';
+import { decodeEntry } from '../../../src/entry/codec.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import {
   entryOfRow,
   type IndexRow,

@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import { FlotillaError } from '../../../src/base/errors.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import type { StoredBatches } from '../../../src/storage/segment/batches.ts';
 import { decodeRows, isInLog } from '../../../src/storage/segment/rows.ts';
 import { Segment } from '../../../src/storage/segment/segment.ts';

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { ReplicaId } from '../../../src/base/ids.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import type { BrokerStorage } from '../../../src/storage/storage.ts';
 import type { LogSnapshot, OpenedLog, SnapshotStaging } from '../../../src/storage/types.ts';
 import { seeds, upTo } from '../../seeds.ts';

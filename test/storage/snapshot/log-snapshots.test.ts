@@ -2,7 +2,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { concat } from '../../../src/base/bytes.ts';
 import { countReferences } from '../../../src/base/counted-buffers.ts';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import type { SegmentedLog } from '../../../src/storage/log/partition-log.ts';
 import { encodeLogStart } from '../../../src/storage/log/start.ts';
 import { SNAPSHOT_IDLE_MS } from '../../../src/storage/snapshot/log-snapshots.ts';

@@ -1,6 +1,6 @@
 /** A snapshot from a leader: how it is verified, and the errors if it is not intact. */
 import { beforeEach, describe, expect, it } from 'vitest';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import { CleanedSegment } from '../../../src/storage/segment/cleaned.ts';
 import { Segment } from '../../../src/storage/segment/segment.ts';
 import { chainOf as chainText, type SegmentSnapshot, snapshotName, writeSnapshot } from '../../../src/storage/snapshot/record.ts';

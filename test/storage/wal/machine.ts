@@ -2,7 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { GroupKey, ReplicaId } from '../../../src/base/ids.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import { recoverWal } from '../../../src/storage/wal/recovery.ts';
 import { Wal } from '../../../src/storage/wal/wal.ts';
 import type { WalSettings } from '../../../src/storage/wal/writer.ts';

@@ -1,7 +1,7 @@
 /** A write-ahead log whose segments are slow to sync: how it slows down, and what it reports as a stall (B38). */
 import { setImmediate as turn } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import { MAX_PROGRESSING_MS } from '../../../src/storage/wal/stall.ts';
 import { A, chainOf, groupKey, nextEntry } from '../fixture.ts';
 import { idle, SMALL, WalMachine, write } from './machine.ts';

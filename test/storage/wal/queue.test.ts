@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import { RowKind } from '../../../src/storage/wal/frame.ts';
 import { WalGroup } from '../../../src/storage/wal/groups.ts';
 import { WalQueue } from '../../../src/storage/wal/queue.ts';

@@ -4,7 +4,7 @@
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
 import type { GroupKey } from '../../../src/base/ids.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import { FrameBuffer, type NewRow, RowKind } from '../../../src/storage/wal/frame.ts';
 import { readWal, recoverWal } from '../../../src/storage/wal/recovery.ts';
 import { SimDisk } from '../../../src/testing/world/disk.ts';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import type { StorageSettings } from '../../../src/storage/storage.ts';
 import type { WalWrite } from '../../../src/storage/types.ts';
 import { seeds } from '../../seeds.ts';

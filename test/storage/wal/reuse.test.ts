@@ -1,7 +1,7 @@
 /** Tests that the write-ahead log reuses a file only when no crash can make it need the old contents. */
 import { setImmediate as turn } from 'node:timers/promises';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { type Entry, EntryKind } from '../../../src/raft/core/entry.ts';
+import { type Entry, EntryKind } from '../../../src/entry/entry.ts';
 import { readHeader } from '../../../src/storage/wal/frame.ts';
 import type { Wal } from '../../../src/storage/wal/wal.ts';
 import { SimDisk } from '../../../src/testing/world/disk.ts';

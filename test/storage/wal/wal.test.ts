@@ -2,7 +2,7 @@
 import { setImmediate as turn } from 'node:timers/promises';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { silentLogger } from '../../../src/base/environment.ts';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import { FIRST_FILE_BYTES } from '../../../src/storage/wal/files.ts';
 import { type FrameHeader, readHeader } from '../../../src/storage/wal/frame.ts';
 import { recoverWal } from '../../../src/storage/wal/recovery.ts';

@@ -1,5 +1,5 @@
 import { beforeEach, expect, test } from 'vitest';
-import type { Entry } from '../../../src/raft/core/entry.ts';
+import type { Entry } from '../../../src/entry/entry.ts';
 import type { Wal } from '../../../src/storage/wal/wal.ts';
 import { MIN_WIPE_INTERVAL_MS, WIPE_INTERVAL_MS } from '../../../src/storage/wal/wiper.ts';
 import { A, nextEntry } from '../fixture.ts';

@@ -2,8 +2,8 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { BALANCER_MODE } from '../../../src/base/balancer-status.ts';
 import { connect } from '../../../src/client/index.ts';
+import { BALANCER_MODE } from '../../../src/contracts/balancer-status.ts';
 import { FEATURE_LEVEL, MIN_FEATURE_LEVEL } from '../../../src/metadata/feature-levels.ts';
 import { variants } from '../../variants.ts';
 import { IDS, type ReleaseCluster } from '../cluster.ts';

@@ -5,8 +5,8 @@
 import type { Scheduler } from '../../../base/environment.ts';
 import { type ErrorCode, FlotillaError } from '../../../base/errors.ts';
 import { quoted } from '../../../base/format-value.ts';
-import { grantAdvice } from '../../../base/grant-advice.ts';
 import type { TopicId } from '../../../base/ids.ts';
+import { grantAdvice } from '../../../contracts/grant-advice.ts';
 import type { MetadataView } from '../../../metadata/image.ts';
 import { PersistentMap } from '../../../metadata/persistent-map.ts';
 import { type AccessDecision, type AccessRequest, type Acl, CLUSTER_NAME, type ResourceType } from '../../../security/acl.ts';

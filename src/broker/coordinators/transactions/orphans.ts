@@ -7,10 +7,10 @@ import type { Environment, Logger } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { TRANSACTIONS_TOPIC } from '../../../base/internal-topics.ts';
 import { pause } from '../../../base/pause.ts';
+import { PeriodicTask } from '../../../base/periodic-task.ts';
 import { numberOf, type PartitionKey, topicOf } from '../../../coordinator/group/state/partition-key.ts';
 import type { OpenTransaction, Participant } from '../../../coordinator/transaction/participant.ts';
 import type { MetadataView } from '../../../metadata/image.ts';
-import { PeriodicTask } from '../../time/periodic-task.ts';
 import { type LocalPeer, PEER_CALL_MS } from './peer.ts';
 import type { TransactionRouter } from './router.ts';
 

@@ -1,14 +1,14 @@
 /** Cluster membership and administrative operations. All but {@link describeCluster} may fail with an authorization error. */
 
 import type { BrokerId, ClusterId, TopicId } from '../../../base/ids.ts';
-import type { MoveReason } from '../../../base/move-reasons.ts';
+import type { MoveReason } from '../../../contracts/move-reasons.ts';
 import type { ControllerHint, Operation, Reassignment } from '../../../controller/types.ts';
+import { withOwners } from '../../../features/queues/operations/dead-letter-rights.ts';
 import type { BrokerRegistration, MetadataImage, QuorumRecovery } from '../../../metadata/image.ts';
 import type { Action } from '../../access/authorization/actions.ts';
 import type { Target } from '../../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../../access/caller.ts';
 import { controllerIds } from '../../membership/controllers.ts';
-import { withOwners } from '../../queues/operations/dead-letter-rights.ts';
 import { type Call, withCallTimeout } from '../call.ts';
 import { checkGroupConfigs } from '../configs/group-configs.ts';
 import { checkMetricsSubscription } from '../configs/metrics-subscriptions.ts';

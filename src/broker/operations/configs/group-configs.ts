@@ -2,12 +2,12 @@
 
 import { FlotillaError } from '../../../base/errors.ts';
 import type { SetGroupConfigs } from '../../../controller/types.ts';
+import { DEAD_LETTER_TOPIC } from '../../../features/queues/operations/dead-letter-rights.ts';
+import { deadLetterTopic } from '../../../features/queues/operations/dead-letter-topic.ts';
 import { groupConfigWith, validateGroupSettings } from '../../config/group-settings.ts';
 import type { GroupConfig } from '../../config/groups.ts';
-import { checkGroupId } from '../../coordinators/groups/operations/group-input.ts';
-import { DEAD_LETTER_TOPIC } from '../../queues/operations/dead-letter-rights.ts';
-import { deadLetterTopic } from '../../queues/operations/dead-letter-topic.ts';
 import type { BrokerContext } from '../context.ts';
+import { checkGroupId } from '../groups/group-input.ts';
 
 /** The settings that apply to the group now. */
 export function configOfGroup({ config, metadata }: Pick<BrokerContext, 'config' | 'metadata'>, groupId: string): GroupConfig {

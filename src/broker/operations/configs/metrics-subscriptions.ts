@@ -1,7 +1,7 @@
 /** Validates the settings of a subscription to Kafka clients' metrics (KIP-714). */
 import { FlotillaError } from '../../../base/errors.ts';
 import type { SetMetricsSubscription } from '../../../controller/types.ts';
-import { checkSubscription } from '../../metrics/clients/subscriptions.ts';
+import { checkSubscription } from '../../telemetry/subscriptions.ts';
 import type { BrokerContext } from '../context.ts';
 
 /** Validates a subscription's new settings. @throws INVALID_REQUEST, INVALID_CONFIG. */

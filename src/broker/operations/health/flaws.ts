@@ -1,11 +1,11 @@
 /** What health reports about topics: damaged or unprotected internal topics, and settings without effect. */
 import { many } from '../../../base/format-value.ts';
 import { SCHEMAS_TOPIC } from '../../../base/internal-topics.ts';
+import { groupsWithoutOwner } from '../../../features/queues/operations/dead-letter-rights.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
 import type { Caller } from '../../access/caller.ts';
 import { isUnprotected, needsText, type ProtectedTopic, protectedTopics, unmetNeeds } from '../../config/protected-topics.ts';
 import { imageOfTopic } from '../../coordinators/topic.ts';
-import { groupsWithoutOwner } from '../../queues/operations/dead-letter-rights.ts';
 import type { BrokerContext } from '../context.ts';
 import { rackProblems } from './leader-racks.ts';
 

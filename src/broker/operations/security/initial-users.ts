@@ -1,11 +1,11 @@
 /** `flotilla.initial.users`: the first users of a cluster. They are added once, so a restart never brings back a user or a password. */
 import { FlotillaError, messageOf } from '../../../base/errors.ts';
+import { PeriodicTask } from '../../../base/periodic-task.ts';
 import { checkSecurityRecord } from '../../../controller/security-policy.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { SecurityRecord } from '../../../metadata/security-records.ts';
 import type { SecurityConfig } from '../../config/security.ts';
 import { until } from '../../time/image-wait.ts';
-import { PeriodicTask } from '../../time/periodic-task.ts';
 import { withCallTimeout } from '../call.ts';
 import type { ControllerContext } from '../decisions.ts';
 

@@ -1,6 +1,6 @@
 /** Removes expired delegation tokens from the metadata. Logins already refuse them, so this only frees space. */
 import { messageOf } from '../../../base/errors.ts';
-import { PeriodicTask } from '../../time/periodic-task.ts';
+import { PeriodicTask } from '../../../base/periodic-task.ts';
 import type { TrustedClock } from '../../time/trusted-clock.ts';
 import { withCallTimeout } from '../call.ts';
 import type { ControllerContext } from '../decisions.ts';

@@ -3,6 +3,7 @@
 import { FlotillaError } from '../../../base/errors.ts';
 import type { BrokerId } from '../../../base/ids.ts';
 import { slicesOf } from '../../../base/slices.ts';
+import { tiersOf } from '../../../features/tiers/sizes.ts';
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/image.ts';
 import { measureForTopicRetention } from '../../maintenance/partial-retention.ts';
 import { buildRetainedLog, splitPageForSorting } from '../../maintenance/retained-log.ts';
@@ -13,7 +14,6 @@ import { type Call, type CallLimits, type CallOptions, withCallTimeout } from '.
 import type { BrokerContext } from '../context.ts';
 import { failureOf } from '../failures.ts';
 import { loadOf } from '../health/led-load.ts';
-import { tiersOf } from '../health/tiers.ts';
 import type { ClusterContext, DescribeTopicOptions, LeaderLogDescription, PartitionDescription } from '../other-brokers.ts';
 import { type ChangedConfig, changedConfigOf, effectOn, loweredTopicBytes, withTopicLimit } from './change-effect.ts';
 import { withVisibleSettings } from './topic-names.ts';

@@ -677,7 +677,7 @@ export const Backups: GenService<{
 
 /**
  * The controller calls these on every broker, in this order. Only brokers may call this service.
- * A partition is named `TOPICID-PARTITION`. A table is in the format of src/broker/remote/backup/format.ts.
+ * A partition is named `TOPICID-PARTITION`. A table is in the format of src/features/backups/backup/format.ts.
  *
  * @generated from service flotilla.v1.BackupPeers
  */

@@ -3,7 +3,7 @@
 /* eslint-disable */
 
 // The balancer's report on its last review of the cluster. The messages have the fields of the types with the same names in
-// src/base/balancer-status.ts. Newer brokers may send other modes, states, reasons and causes.
+// src/contracts/balancer-status.ts. Newer brokers may send other modes, states, reasons and causes.
 
 import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";

@@ -103,7 +103,7 @@ export const RecordDifferenceSchema: GenMessage<RecordDifference> = /*@__PURE__*
   messageDesc(file_flotilla_v1_link_verify, 1);
 
 /**
- * This message and the following ones have the fields of the types in src/broker/links/verify/protocol.ts.
+ * This message and the following ones have the fields of the types in src/features/links/verify/protocol.ts.
  *
  * @generated from message flotilla.v1.PartitionProgress
  */

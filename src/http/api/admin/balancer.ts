@@ -1,9 +1,9 @@
 /** The REST endpoint that reports the state of the balancer, which moves replicas between brokers. */
 import * as v from 'valibot';
-import { balancerModes, balancerStates, blockCauses } from '../../../base/balancer-status.ts';
-import { describeBlockedMoves } from '../../../base/blocked-moves.ts';
-import { moveReasons } from '../../../base/move-reasons.ts';
 import type { Admin, CallOptions } from '../../../client/index.ts';
+import { balancerModes, balancerStates, blockCauses } from '../../../contracts/balancer-status.ts';
+import { describeBlockedMoves } from '../../../contracts/blocked-moves.ts';
+import { moveReasons } from '../../../contracts/move-reasons.ts';
 import { endpoint } from '../endpoint.ts';
 import { ongoingReassignment } from './replicas.ts';
 import * as s from './shapes.ts';

@@ -1,6 +1,6 @@
 /** The endpoints of schedules. */
 import * as v from 'valibot';
-import { MISSED_TICKS } from '../../../base/schedules.ts';
+import { MISSED_TICKS } from '../../../contracts/schedules.ts';
 import * as s from '../admin/shapes.ts';
 import { type Endpoint, endpoint } from '../endpoint.ts';
 import { readJson } from '../input.ts';

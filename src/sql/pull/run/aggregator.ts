@@ -4,10 +4,10 @@ import type { Evaluate } from '../../expressions/checked.ts';
 import type { Identity } from '../../expressions/compare.ts';
 import { bind, compileItem } from '../../expressions/compile.ts';
 import type { AggregateBody } from '../../functions/definition.ts';
-import { queryFailed } from '../../topology/context.ts';
+import { queryFailed } from '../../ksql/topology/context.ts';
+import type { AggregateCall } from '../../relational/steps.ts';
 import type { Row } from '../../types.ts';
 import { tupleIdentityOf } from '../identities.ts';
-import type { AggregateCall } from '../plan/steps.ts';
 import { costOf, type Execution, type Work } from './execution.ts';
 import { ENTRY_BYTES, FIRST_PUSH_BYTES, MAP_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
 

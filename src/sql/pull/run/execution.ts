@@ -2,17 +2,17 @@
 
 import { throwIfAborted } from '../../../base/abort.ts';
 import { FlotillaError, messageOf, sentenceOf } from '../../../base/errors.ts';
+import { SKIP_ADVICE, skipsFailures, withRowValues } from '../../execution/error-policy.ts';
 import type { Checked, Runtime } from '../../expressions/checked.ts';
 import { compileCondition } from '../../expressions/compile.ts';
 import { takeResultBytes } from '../../expressions/row-budget.ts';
 import type { Registry } from '../../formats/layout.ts';
 import type { Functions, Host } from '../../functions/definition.ts';
 import { FieldNotes } from '../../guess/notes.ts';
+import { allOf } from '../../relational/filters.ts';
 import type { StatementContext } from '../../statements/context.ts';
-import { SKIP_ADVICE, skipsFailures, withRowValues } from '../../topology/error-policy.ts';
 import type { DialectName, Row } from '../../types.ts';
 import type { MemoryBudget, PullDataSource } from '../data.ts';
-import { allOf } from '../plan/filters.ts';
 import { withOwnTexts } from './string-copies.ts';
 
 /** The rows of a step, in batches that are never empty. */

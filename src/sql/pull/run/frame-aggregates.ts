@@ -3,10 +3,10 @@
  * tree, whose blocks are computed on first use. Nothing is subtracted, so a sum of doubles keeps no rounding error from rows that have left
  * the frame.
  */
-import { columnAt } from '../../plan/fields.ts';
-import { compileRow } from '../../topology/evaluation.ts';
+import { columnAt } from '../../binding/fields.ts';
+import { compileRow } from '../../execution/evaluation.ts';
+import type { AggregateCall, OverCall } from '../../relational/steps.ts';
 import type { Row, Value } from '../../types.ts';
-import type { AggregateCall, OverCall } from '../plan/steps.ts';
 import { type AggregateState, Aggregator } from './aggregator.ts';
 import type { Execution, Work } from './execution.ts';
 import { ADVICE, compileFrame, type OverPartition, type RowRange } from './frames.ts';

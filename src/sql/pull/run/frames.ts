@@ -1,11 +1,11 @@
 /** Finds the rows in the frame of a function with OVER. */
 
 import { FlotillaError } from '../../../base/errors.ts';
+import type { PlannedOrdering } from '../../binding/ordering.ts';
 import { comparatorOf } from '../../expressions/compare.ts';
 import { compileItem } from '../../expressions/compile.ts';
-import type { PlannedOrdering } from '../../plan/ordering.ts';
+import type { OverCall, PlannedBound } from '../../relational/steps.ts';
 import type { Row } from '../../types.ts';
-import type { OverCall, PlannedBound } from '../plan/steps.ts';
 import type { Execution } from './execution.ts';
 
 export const ADVICE = 'A function with OVER holds all rows. Select fewer columns, or add WHERE.';

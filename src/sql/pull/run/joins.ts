@@ -1,10 +1,11 @@
 /** A hash join that keeps the right side in memory. Without an equality, all right rows share one key, which makes it a nested loop. */
+
+import { compileRow } from '../../execution/evaluation.ts';
 import type { Identity } from '../../expressions/compare.ts';
 import { compileItem } from '../../expressions/compile.ts';
-import { compileRow } from '../../topology/evaluation.ts';
+import type { JoinSide, JoinStep } from '../../relational/steps.ts';
 import type { Row, Value } from '../../types.ts';
 import { matchIdentityOf } from '../identities.ts';
-import type { JoinSide, JoinStep } from '../plan/steps.ts';
 import { type Batches, costOf, drive, type Execution, type Operator, type Work } from './execution.ts';
 import { ENTRY_BYTES, FIRST_PUSH_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
 import { mergeSort, SORT_BYTES } from './sort.ts';

@@ -1,11 +1,11 @@
 /** Table functions in FROM, and LATERAL subqueries. */
 
+import { compileExplosion, compileRow } from '../../execution/evaluation.ts';
 import type { Checked, Runtime } from '../../expressions/checked.ts';
 import { compileCondition, compileItem } from '../../expressions/compile.ts';
-import { compileExplosion, compileRow } from '../../topology/evaluation.ts';
+import { allOf } from '../../relational/filters.ts';
+import type { LateralStep } from '../../relational/steps.ts';
 import type { Row } from '../../types.ts';
-import { allOf } from '../plan/filters.ts';
-import type { LateralStep } from '../plan/steps.ts';
 import { CLOCK_COST, costOf, type Execution, type Operator, type Work } from './execution.ts';
 
 type LateralJoin = Pick<LateralStep, 'calls' | 'items' | 'conditions' | 'width'>;

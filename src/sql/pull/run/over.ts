@@ -1,11 +1,12 @@
 /** The functions with OVER. Calls with the same PARTITION BY and ORDER BY share one sort. */
+
+import { columnAt } from '../../binding/fields.ts';
+import { compileRow } from '../../execution/evaluation.ts';
 import type { Identity } from '../../expressions/compare.ts';
-import { columnAt } from '../../plan/fields.ts';
-import { compileRow } from '../../topology/evaluation.ts';
+import { expressionsOf } from '../../relational/step-builders.ts';
+import type { OverCall, OverStep } from '../../relational/steps.ts';
 import type { Row } from '../../types.ts';
 import { tupleIdentityOf } from '../identities.ts';
-import { expressionsOf } from '../plan/step-builders.ts';
-import type { OverCall, OverStep } from '../plan/steps.ts';
 import { costOf, type Execution, type Operator, type Work } from './execution.ts';
 import { ADVICE, type OverPartition } from './frames.ts';
 import { ENTRY_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';

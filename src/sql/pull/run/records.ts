@@ -4,13 +4,13 @@ import type { Extent } from '../../../admin/scans.ts';
 import { Cost } from '../../../base/budget.ts';
 import type { SourceRecord } from '../../../streams/topology/node.ts';
 import { RowError } from '../../errors.ts';
+import { isDroppedTime } from '../../execution/error-policy.ts';
+import { type DecodedRecord, RowDecoder, recordText, TimestampError } from '../../execution/records.ts';
+import { queryFailed } from '../../ksql/topology/context.ts';
+import type { ScanStep } from '../../relational/steps.ts';
 import { THROW_ON_BAD_TIME } from '../../statements/settings.ts';
-import { queryFailed } from '../../topology/context.ts';
-import { isDroppedTime } from '../../topology/error-policy.ts';
-import { type DecodedRecord, RowDecoder, recordText, TimestampError } from '../../topology/records.ts';
 import type { Row } from '../../types.ts';
 import type { PartitionRecords } from '../data.ts';
-import type { ScanStep } from '../plan/steps.ts';
 import { BYTES_PER_COST, type Execution } from './execution.ts';
 import { withOwnTexts } from './string-copies.ts';
 

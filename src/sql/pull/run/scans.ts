@@ -3,10 +3,10 @@
 import type { Extent } from '../../../admin/scans.ts';
 import type { Windowed } from '../../../streams/state/keys.ts';
 import { firstColumnOf } from '../../catalog/source.ts';
+import { ScanBounds } from '../../relational/scan-bounds.ts';
+import type { ScanStep } from '../../relational/steps.ts';
 import type { Row, Value } from '../../types.ts';
 import type { PartitionRecords, StoredRow, StoredTable } from '../data.ts';
-import { ScanBounds } from '../plan/scan-bounds.ts';
-import type { ScanStep } from '../plan/steps.ts';
 import { type Batches, costOf, drive, type Execution, type Operator, type Work } from './execution.ts';
 import { TableFold } from './fold.ts';
 import { RecordReader } from './records.ts';

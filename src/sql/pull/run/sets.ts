@@ -1,10 +1,11 @@
 /** DISTINCT, DISTINCT ON, UNION, INTERSECT and EXCEPT. In all of them, null equals null. */
+
+import { compileRow } from '../../execution/evaluation.ts';
 import type { Identity } from '../../expressions/compare.ts';
-import { compileRow } from '../../topology/evaluation.ts';
+import { expressionsOf } from '../../relational/step-builders.ts';
+import type { DistinctStep, SetStep, Step } from '../../relational/steps.ts';
 import type { Row } from '../../types.ts';
 import { tupleIdentityOf } from '../identities.ts';
-import { expressionsOf } from '../plan/step-builders.ts';
-import type { DistinctStep, SetStep, Step } from '../plan/steps.ts';
 import { type Batches, consume, costOf, drive, type Execution, forEachRow, type Operator } from './execution.ts';
 import { ENTRY_BYTES, sizeOf } from './sizes.ts';
 import { compileRowOrder } from './sort.ts';

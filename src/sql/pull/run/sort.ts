@@ -1,10 +1,10 @@
 /** ORDER BY, with a sort that can be interrupted. */
 
+import type { PlannedOrdering } from '../../binding/ordering.ts';
 import type { CheckedColumn } from '../../expressions/checked.ts';
 import { comparatorOf } from '../../expressions/compare.ts';
-import type { PlannedOrdering } from '../../plan/ordering.ts';
+import type { SortStep } from '../../relational/steps.ts';
 import type { Row, Value } from '../../types.ts';
-import type { SortStep } from '../plan/steps.ts';
 import { CLOCK_COST, type Execution, type Operator, type Work } from './execution.ts';
 import { sizeOf } from './sizes.ts';
 

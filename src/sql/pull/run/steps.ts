@@ -1,10 +1,10 @@
 /** Runs a plan. Each step pulls batches from its inputs, so nothing is read before it is asked for. */
 
 import { throwIfAborted } from '../../../base/abort.ts';
-import { compileExplosion, compileRow } from '../../topology/evaluation.ts';
+import { compileExplosion, compileRow } from '../../execution/evaluation.ts';
+import { expressionsOf } from '../../relational/step-builders.ts';
+import type { ApplyStep, LimitStep, Plan, Step, UnaryStep } from '../../relational/steps.ts';
 import type { Row } from '../../types.ts';
-import { expressionsOf } from '../plan/step-builders.ts';
-import type { ApplyStep, LimitStep, Plan, Step, UnaryStep } from '../plan/steps.ts';
 import { type Batches, CLOCK_COST, costOf, drive, type Execution, forEachRow, type Operator, type Work } from './execution.ts';
 import { Grouping } from './groups.ts';
 import { HashJoin } from './joins.ts';

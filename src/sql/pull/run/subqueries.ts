@@ -1,13 +1,13 @@
 /** Runs the subqueries of expressions and of LATERAL, and offers their results as functions. See `plan/decorrelation.ts`. */
 import { must } from '../../../base/assert.ts';
+import { compileRow } from '../../execution/evaluation.ts';
 import type { Identity } from '../../expressions/compare.ts';
 import type { ScalarBody, SqlFunction } from '../../functions/definition.ts';
-import { compileRow } from '../../topology/evaluation.ts';
+import { CORRELATED, PARAMETER } from '../../relational/correlation.ts';
+import { inputsOf } from '../../relational/step-builders.ts';
+import type { ApplyStep, JoinStep, Step, Subquery } from '../../relational/steps.ts';
 import type { Row, Value } from '../../types.ts';
 import { exactIdentityOf } from '../identities.ts';
-import { CORRELATED, PARAMETER } from '../plan/correlation.ts';
-import { inputsOf } from '../plan/step-builders.ts';
-import type { ApplyStep, JoinStep, Step, Subquery } from '../plan/steps.ts';
 import { type Batches, CLOCK_COST, consume, costOf, type Execution } from './execution.ts';
 import { HashJoin } from './joins.ts';
 import { ENTRY_BYTES, sizeOf } from './sizes.ts';

@@ -3,10 +3,10 @@ import { FlotillaError } from '../../../base/errors.ts';
 import type { Checked, Comparison } from '../../expressions/checked.ts';
 import { comparatorOf, type Identity } from '../../expressions/compare.ts';
 import { OPPOSITES, testOf } from '../../expressions/compile-conditions.ts';
+import type { Subquery } from '../../relational/steps.ts';
 import type { Quantifier } from '../../syntax/tree.ts';
 import type { Row, Value } from '../../types.ts';
 import { matchIdentityOf, tupleIdentityOf } from '../identities.ts';
-import type { Subquery } from '../plan/steps.ts';
 import { ENTRY_BYTES, MAP_BYTES, sizeOf } from './sizes.ts';
 
 /** Accumulates the rows of one run of a subquery, and then answers the expression that uses it. */

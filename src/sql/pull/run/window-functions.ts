@@ -1,7 +1,7 @@
 /** Computes each function with OVER for the rows of one partition. */
 import { compileItem } from '../../expressions/compile.ts';
+import type { OverCall, OverFunction, Ranking } from '../../relational/steps.ts';
 import type { Row, Value } from '../../types.ts';
-import type { OverCall, OverFunction, Ranking } from '../plan/steps.ts';
 import type { Execution, Work } from './execution.ts';
 import { FrameAggregate } from './frame-aggregates.ts';
 import { ADVICE, compileFrame, type OverPartition, peersOf, type RowRange } from './frames.ts';

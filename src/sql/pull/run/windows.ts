@@ -1,11 +1,12 @@
 /** TUMBLE, HOP and SESSION in FROM. A row whose time is null gets null bounds, so that it is not lost. */
+
+import { compileRow } from '../../execution/evaluation.ts';
 import type { Evaluate, Runtime } from '../../expressions/checked.ts';
 import type { Identity } from '../../expressions/compare.ts';
 import { compileItem } from '../../expressions/compile.ts';
-import { compileRow } from '../../topology/evaluation.ts';
+import type { SessionsStep, WindowsStep } from '../../relational/steps.ts';
 import type { Row } from '../../types.ts';
 import { tupleIdentityOf } from '../identities.ts';
-import type { SessionsStep, WindowsStep } from '../plan/steps.ts';
 import { costOf, type Execution, type Operator, type Work } from './execution.ts';
 import { ENTRY_BYTES, OBJECT_BYTES, sizeOf } from './sizes.ts';
 import { mergeSort, SORT_BYTES } from './sort.ts';

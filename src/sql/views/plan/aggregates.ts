@@ -1,10 +1,11 @@
 /** Plans a view's GROUP BY, and the set operations that count rows. */
+
+import { columnAt, idOf } from '../../binding/fields.ts';
 import type { Checked, CheckedCall } from '../../expressions/checked.ts';
 import { literalOf } from '../../expressions/literals.ts';
 import { standard } from '../../expressions/standard/nodes.ts';
 import { columnsOf } from '../../expressions/walk.ts';
-import { columnAt, idOf } from '../../plan/fields.ts';
-import type * as Pull from '../../pull/plan/steps.ts';
+import type * as Pull from '../../relational/steps.ts';
 import { BIGINT, BOOLEAN, INTEGER, INTERVAL } from '../../types.ts';
 import { addFilter, addProjection, appendColumns, columnsFrom, exchangeOf, keepFirstColumns, refuse } from './builders.ts';
 import type { Lowering } from './context.ts';

@@ -1,11 +1,12 @@
 /** Builds the simple steps of a view's plan, and rewrites their expressions. */
+
+import { columnAt } from '../../binding/fields.ts';
 import { withRulesOf } from '../../collations/checks.ts';
 import { SqlError } from '../../errors.ts';
 import type { Checked } from '../../expressions/checked.ts';
 import { guarded } from '../../expressions/standard/nodes.ts';
 import { mapColumns } from '../../expressions/walk.ts';
-import { columnAt } from '../../plan/fields.ts';
-import { indexesFrom } from '../../pull/plan/step-builders.ts';
+import { indexesFrom } from '../../relational/step-builders.ts';
 import { NULL } from '../../types.ts';
 import type { Exchange, ViewStep } from './steps.ts';
 

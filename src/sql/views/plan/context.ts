@@ -1,6 +1,6 @@
 /** What the parts of the translation from a pull query's steps to a view's steps share. `lowering.ts` implements it. */
 import type { Checked, Runtime } from '../../expressions/checked.ts';
-import type { Step, Subquery } from '../../pull/plan/steps.ts';
+import type { Step, Subquery } from '../../relational/steps.ts';
 import type { ViewStep } from './steps.ts';
 
 export interface Lowering {

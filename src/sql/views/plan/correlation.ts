@@ -2,14 +2,15 @@
  * Separates a correlated subquery into a query that uses no column of the outer query, and the conditions that relate the two. The subquery
  * can then be maintained once, and joined with the outer query's rows.
  */
+
+import { columnAt, shiftColumns } from '../../binding/fields.ts';
 import type { Checked } from '../../expressions/checked.ts';
 import { literalOf } from '../../expressions/literals.ts';
 import { columnsOf, mapColumns } from '../../expressions/walk.ts';
-import { columnAt, shiftColumns } from '../../plan/fields.ts';
-import { hasParameter } from '../../pull/plan/correlation.ts';
-import { filterAbove, split } from '../../pull/plan/filters.ts';
-import { addProjection, expressionsOf, inputsOf, withInputs } from '../../pull/plan/step-builders.ts';
-import type { GroupStep, JoinStep, LimitStep, OverCall, ProjectStep, Step } from '../../pull/plan/steps.ts';
+import { hasParameter } from '../../relational/correlation.ts';
+import { filterAbove, split } from '../../relational/filters.ts';
+import { addProjection, expressionsOf, inputsOf, withInputs } from '../../relational/step-builders.ts';
+import type { GroupStep, JoinStep, LimitStep, OverCall, ProjectStep, Step } from '../../relational/steps.ts';
 import { BIGINT, BOOLEAN, NULL, STRING } from '../../types.ts';
 import { columnsFrom, refuse } from './builders.ts';
 

@@ -3,7 +3,7 @@ import { columnsIn, firstColumnOf, WINDOW_BOUNDS } from '../../catalog/source.ts
 import { hasSpellings } from '../../collations/rules.ts';
 import type { Checked } from '../../expressions/checked.ts';
 import { operatorOf } from '../../expressions/standard/nodes.ts';
-import { indexesFrom } from '../../pull/plan/step-builders.ts';
+import { indexesFrom } from '../../relational/step-builders.ts';
 import type { Exchange, JoinStep, ScanStep, TopNStep, ViewStep } from './steps.ts';
 
 /** The indexes of columns in which no two rows are equal. An empty key means that there is at most one row. */

@@ -1,12 +1,12 @@
 /** Translates the steps of a pull query into steps that work on changes. Both then give the same rows. */
 import { InvariantError } from '../../../base/assert.ts';
+import { shiftColumns } from '../../binding/fields.ts';
 import type { Source } from '../../catalog/source.ts';
 import type { Checked, Runtime } from '../../expressions/checked.ts';
 import { literalOf } from '../../expressions/literals.ts';
-import { shiftColumns } from '../../plan/fields.ts';
-import { split } from '../../pull/plan/filters.ts';
-import { indexesFrom, SINGLE } from '../../pull/plan/step-builders.ts';
-import type * as Pull from '../../pull/plan/steps.ts';
+import { split } from '../../relational/filters.ts';
+import { indexesFrom, SINGLE } from '../../relational/step-builders.ts';
+import type * as Pull from '../../relational/steps.ts';
 import { BOOLEAN } from '../../types.ts';
 import { lowerGroups, lowerSetOperation } from './aggregates.ts';
 import { addFilter, addProjection, exchangeOf, keepFirstColumns, refuse } from './builders.ts';

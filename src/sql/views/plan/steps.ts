@@ -6,9 +6,9 @@
  * ones may be null.
  */
 
+import type { PlannedOrdering } from '../../binding/ordering.ts';
 import type { Source } from '../../catalog/source.ts';
 import type { Checked, CheckedCall } from '../../expressions/checked.ts';
-import type { PlannedOrdering } from '../../plan/ordering.ts';
 
 interface StepBase {
   readonly width: number;

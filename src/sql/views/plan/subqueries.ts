@@ -1,4 +1,6 @@
 /** Turns the subqueries in expressions into joins. EXISTS, IN, ANY and ALL become mark joins, and a subquery of one value a left join. */
+
+import { columnAt, idOf, shiftColumns } from '../../binding/fields.ts';
 import type { Checked, CheckedCall } from '../../expressions/checked.ts';
 import { bind } from '../../expressions/compile.ts';
 import { MIRRORED, OPPOSITES } from '../../expressions/compile-conditions.ts';
@@ -6,10 +8,9 @@ import { literalOf } from '../../expressions/literals.ts';
 import { predicate } from '../../expressions/standard/nodes.ts';
 import { mapColumns } from '../../expressions/walk.ts';
 import type { AggregateBody } from '../../functions/definition.ts';
-import { columnAt, idOf, shiftColumns } from '../../plan/fields.ts';
-import { hasCall, PARAMETER } from '../../pull/plan/correlation.ts';
-import { allOf, sideOf, split } from '../../pull/plan/filters.ts';
-import type { GroupStep, Step, Subquery } from '../../pull/plan/steps.ts';
+import { hasCall, PARAMETER } from '../../relational/correlation.ts';
+import { allOf, sideOf, split } from '../../relational/filters.ts';
+import type { GroupStep, Step, Subquery } from '../../relational/steps.ts';
 import { BOOLEAN, type SqlType } from '../../types.ts';
 import { appendColumns, exchangeOf, inlineItems, refuse, rewrite } from './builders.ts';
 import type { Lowering } from './context.ts';

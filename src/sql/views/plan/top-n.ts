@@ -3,7 +3,7 @@ import type { Checked, Comparison } from '../../expressions/checked.ts';
 import { MIRRORED } from '../../expressions/compile-conditions.ts';
 import { constantOf } from '../../expressions/literals.ts';
 import { operatorOf } from '../../expressions/standard/nodes.ts';
-import type * as Pull from '../../pull/plan/steps.ts';
+import type * as Pull from '../../relational/steps.ts';
 import { addAggregate } from './aggregates.ts';
 import { exchangeOf, keepFirstColumns, refuse } from './builders.ts';
 import type { Lowering } from './context.ts';

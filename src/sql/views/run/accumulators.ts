@@ -7,12 +7,12 @@
 import type { Section } from '../../../streams/state/store.ts';
 import { type Codec, structuredValues } from '../../../streams/state/values.ts';
 import { RowError } from '../../errors.ts';
+import { compileRow } from '../../execution/evaluation.ts';
+import { sortTextOf } from '../../execution/sort-text.ts';
 import type { Checked, Runtime } from '../../expressions/checked.ts';
 import { bind } from '../../expressions/compile.ts';
 import { MAX_ITEMS } from '../../expressions/limits.ts';
 import type { AggregateBody } from '../../functions/definition.ts';
-import { compileRow } from '../../topology/evaluation.ts';
-import { sortTextOf } from '../../topology/sort-text.ts';
 import type { Row, Value } from '../../types.ts';
 import type { ViewAggregate } from '../plan/steps.ts';
 import { digestOf, groupIdOf, MAX_ROW_CHARS } from './changes.ts';

@@ -1,12 +1,12 @@
 /** Finds out whether a view's filter on the clock would drop the records that a topic has lost anyway. */
 
 import { RowError } from '../../errors.ts';
+import { RowDecoder } from '../../execution/records.ts';
 import { compileCondition } from '../../expressions/compile.ts';
 import type { PartitionRecords } from '../../pull/data.ts';
-import { allOf } from '../../pull/plan/filters.ts';
 import { quietRuntimeOf } from '../../pull/run/execution.ts';
+import { allOf } from '../../relational/filters.ts';
 import type { StatementContext } from '../../statements/context.ts';
-import { RowDecoder } from '../../topology/records.ts';
 import type { Row } from '../../types.ts';
 import { type ScanStep, type StatelessStep, stepsOf, type TemporalFilterStep, type ViewPlan, type ViewStep } from '../plan/steps.ts';
 import { compileStep } from './stateless.ts';

@@ -7,8 +7,8 @@
 import type { Counter } from '../../../streams/state/store.ts';
 import { type Codec, structuredValues } from '../../../streams/state/values.ts';
 import { hasSpellings } from '../../collations/rules.ts';
+import { compileRow } from '../../execution/evaluation.ts';
 import type { Runtime } from '../../expressions/checked.ts';
-import { compileRow } from '../../topology/evaluation.ts';
 import type { Row } from '../../types.ts';
 import type { AggregateStep } from '../plan/steps.ts';
 import { type Accumulator, compileResult, createAccumulator } from './accumulators.ts';

@@ -4,8 +4,8 @@
  * cost, and the group's old row need not be computed.
  */
 import { assert } from '../../../base/assert.ts';
+import { compileRow } from '../../execution/evaluation.ts';
 import type { Runtime } from '../../expressions/checked.ts';
-import { compileRow } from '../../topology/evaluation.ts';
 import type { Row } from '../../types.ts';
 import type { AggregateStep, StatelessStep, ViewStep } from '../plan/steps.ts';
 import { Aggregate, compileGroupRow, type Group, type GroupTable } from './aggregate.ts';

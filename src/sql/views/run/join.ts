@@ -5,11 +5,11 @@
  * leaves 0, and added when it returns to 0. The multisets `l` and `r` hold the sides' rows, and the queue `waiting` the unfinished changes.
  */
 import { TimeQueue } from '../../../streams/state/time-queue.ts';
+import { compileRow } from '../../execution/evaluation.ts';
 import type { Runtime } from '../../expressions/checked.ts';
 import { compileCondition } from '../../expressions/compile.ts';
 import { matchIdentityOf } from '../../pull/identities.ts';
-import { allOf } from '../../pull/plan/filters.ts';
-import { compileRow } from '../../topology/evaluation.ts';
+import { allOf } from '../../relational/filters.ts';
 import type { Row } from '../../types.ts';
 import type { Exchange, JoinStep } from '../plan/steps.ts';
 import { digestOf, idOfIdentity, type KeyedChange, type RowCodec, rowCodecOf } from './changes.ts';

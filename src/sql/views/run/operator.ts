@@ -5,9 +5,9 @@ import type { Store } from '../../../streams/state/store.ts';
 import { type Policy, stopsTask } from '../../../streams/task/policy.ts';
 import { itemOf } from '../../../streams/topology/item.ts';
 import type { Node, NodeSpec, Operator, Source, Step } from '../../../streams/topology/node.ts';
+import { withRowValues } from '../../execution/error-policy.ts';
 import type { Runtime } from '../../expressions/checked.ts';
-import { queryFailed } from '../../topology/context.ts';
-import { withRowValues } from '../../topology/error-policy.ts';
+import { queryFailed } from '../../ksql/topology/context.ts';
 import type { Row } from '../../types.ts';
 import type { Change } from './changes.ts';
 

@@ -1,10 +1,11 @@
 /** The steps of a view that need no state. Each makes rows from one row, and passes them on with that row's weight. */
+
+import { compileExplosion, compileRow } from '../../execution/evaluation.ts';
 import type { Runtime } from '../../expressions/checked.ts';
 import { compileCondition } from '../../expressions/compile.ts';
-import { allOf } from '../../pull/plan/filters.ts';
 import { compileLateral } from '../../pull/run/lateral.ts';
 import { compileWindows } from '../../pull/run/windows.ts';
-import { compileExplosion, compileRow } from '../../topology/evaluation.ts';
+import { allOf } from '../../relational/filters.ts';
 import type { Row } from '../../types.ts';
 import type { StatelessStep } from '../plan/steps.ts';
 import type { Change } from './changes.ts';

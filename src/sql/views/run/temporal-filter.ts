@@ -8,7 +8,7 @@
 import { TIME_CHARS, timeAt, timeText } from '../../../streams/state/keys.ts';
 import type { Counter } from '../../../streams/state/store.ts';
 import { compileCondition } from '../../expressions/compile.ts';
-import { allOf } from '../../pull/plan/filters.ts';
+import { allOf } from '../../relational/filters.ts';
 import type { Row } from '../../types.ts';
 import type { TemporalFilterStep } from '../plan/steps.ts';
 import type { KeyedChange, RowCodec } from './changes.ts';

@@ -2,8 +2,8 @@
  * Maintains the first rows of each group. The multisets `s` hold each group's rows in order, under their sort text, a space and their
  * digest. The digest decides between rows that tie. Rows below the limit are stored too, because they move up when a row above is deleted.
  */
-import { compileRow } from '../../topology/evaluation.ts';
-import { sortTextOf } from '../../topology/sort-text.ts';
+import { compileRow } from '../../execution/evaluation.ts';
+import { sortTextOf } from '../../execution/sort-text.ts';
 import type { Row } from '../../types.ts';
 import type { TopNStep } from '../plan/steps.ts';
 import { digestOf, type KeyedChange, type RowCodec } from './changes.ts';

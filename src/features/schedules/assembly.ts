@@ -1,0 +1,24 @@
+/** Assembles the schedules of the topics whose partition 0 this broker leads. */
+import type { DecisionHold } from '../../base/decision-hold.ts';
+import { failureOf } from '../../broker/operations/failures.ts';
+import { ScheduleHost } from './host.ts';
+import { checkRecord, ownerProblem } from './operations/checks.ts';
+import { callLeader, leaderEpochOf, type TicksContext } from './operations/ticks.ts';
+
+export function assembleSchedules(cluster: TicksContext, decisionHold: DecisionHold): ScheduleHost {
+  const { broker } = cluster;
+  return new ScheduleHost({
+    environment: broker.environment,
+    decisionHold,
+    crc32c: broker.crc32c,
+    clock: broker.steadyClock,
+    quotas: broker.quotas,
+    counts: { sent: 0, skipped: 0 },
+    partitionCountOf: (topicId) => broker.metadata.image.topics.get(topicId)?.partitions.length ?? 0,
+    leaderEpochOf: (topicId, partition) => leaderEpochOf(broker, topicId, partition),
+    callLeader: (call, signal) => callLeader(cluster, call, signal),
+    ownerProblem: (topic, settings) => ownerProblem(broker, topic, settings),
+    checkRecord: (home, settings) => checkRecord(broker, home, settings),
+    failureOf: (error) => failureOf(broker, error),
+  });
+}
