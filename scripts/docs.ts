@@ -10,7 +10,7 @@ import { linkKeys } from '../src/broker/config/links.ts';
 import { noEffectTopicKeys } from '../src/broker/config/no-effect-topic-keys.ts';
 import { topicKeys, topicOnlyKeys } from '../src/broker/config/topic-keys.ts';
 import type { ConfigKey } from '../src/broker/config/value.ts';
-import { metrics } from '../src/broker/metrics/metrics.ts';
+import { metrics } from '../src/features/metrics.ts';
 import { processMetrics } from '../src/http/metrics.ts';
 import { apis } from '../src/kafka/apis.ts';
 import { ignoredKeys, type SourceKeyDefinition, sourceKeys } from '../src/kafka/client/keys.ts';
@@ -20,6 +20,7 @@ import { cliReference } from './cli-reference.ts';
 import { connectorReference, pluginReference, workerReference } from './connect-reference.ts';
 import { dashboard } from './dashboard.ts';
 import { errorReference } from './error-reference.ts';
+import { folderTable, layerTable } from './folders.ts';
 import { logEventReference } from './log-event-reference.ts';
 import { table } from './markdown.ts';
 import { root } from './repository.ts';
@@ -36,6 +37,8 @@ export interface Part {
 
 export function parts(): readonly Part[] {
   return [
+    { page: 'docs/internals/ARCHITECTURE.md', name: 'folders', text: folderTable() },
+    { page: 'docs/internals/ARCHITECTURE.md', name: 'layers', text: layerTable() },
     { page: 'docs/reference/broker-keys.md', name: 'broker configuration', text: brokerTable() },
     { page: 'docs/reference/topic-keys.md', name: 'topic configuration', text: topicTable() },
     { page: 'docs/reference/group-keys.md', name: 'group configuration', text: groupTable() },

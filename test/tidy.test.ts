@@ -4,123 +4,13 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
+import { FOLDERS, layersOf } from '../scripts/folders.ts';
 import { readConnectorManifest } from '../src/worker/plugins/connector-manifest.ts';
 
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
 const source = join(root, 'src');
 
-/**
- * The folders that each folder may import. A folder may always import its own files. Imports point one way, so that the folders can be read
- * from the bottom up, and so that the pure ones run in the simulator and in the client.
- */
-const allowed: Record<string, readonly string[]> = {
-  gen: [],
-  base: [],
-  contracts: ['base'],
-  record: ['base'],
-  'raft/core': ['base'],
-  security: ['base'],
-  schema: ['base', 'record'],
-  values: ['base', 'schema'],
-  java: ['base', 'values'],
-  registry: ['base', 'schema'],
-  platform: ['base', 'record', 'schema', 'values', 'registry'],
-  storage: ['base', 'record', 'raft/core'],
-  raft: ['base', 'raft/core', 'storage'],
-  rsm: ['base', 'raft', 'raft/core'],
-  queue: ['base', 'rsm'],
-  metadata: ['base', 'security', 'rsm'],
-  controller: ['base', 'security', 'gen', 'rpc/types', 'raft', 'raft/core', 'rsm', 'metadata'],
-  coordinator: ['base', 'raft', 'raft/core', 'rsm', 'metadata', 'record'],
-  broker: [
-    'base',
-    'contracts',
-    'security',
-    'gen',
-    'rpc/types',
-    'record',
-    'raft',
-    'raft/core',
-    'storage',
-    'rsm',
-    'queue',
-    'metadata',
-    'controller',
-    'coordinator',
-    'schema',
-    'registry',
-  ],
-  browser: ['base'],
-  console: ['base', 'contracts', 'browser', 'sql'],
-  'rpc/types': [],
-  port: ['base', 'security'],
-  rpc: ['base', 'gen', 'raft', 'rpc/types', 'port'],
-  'http-server': ['base', 'contracts', 'security', 'platform', 'port'],
-  http: [
-    'base',
-    'contracts',
-    'security',
-    'record',
-    'schema',
-    'values',
-    'registry',
-    'platform',
-    'port',
-    'http-server',
-    'rpc/types',
-    'metadata',
-    'controller',
-    'broker',
-    'client',
-    'admin',
-  ],
-  kafka: ['base', 'security', 'record', 'metadata', 'port', 'broker'],
-  client: ['base', 'contracts', 'security', 'gen', 'record', 'schema', 'values', 'rpc/types'],
-  admin: ['base', 'contracts', 'security', 'schema', 'client'],
-  connect: ['base', 'contracts', 'schema', 'values', 'java', 'client', 'admin'],
-  streams: ['base', 'contracts', 'record', 'values', 'java', 'client', 'admin'],
-  sql: ['base', 'contracts', 'schema', 'values', 'java', 'client', 'admin', 'streams'],
-  worker: ['base', 'contracts', 'security', 'record', 'platform', 'port', 'http-server', 'client', 'admin', 'connect', 'streams', 'sql'],
-  testing: [
-    'base',
-    'security',
-    'gen',
-    'record',
-    'platform',
-    'rpc',
-    'rpc/types',
-    'client',
-    'broker',
-    'metadata',
-    'raft',
-    'storage',
-    'schema',
-    'registry',
-    'admin',
-    'connect',
-    'worker',
-  ],
-  server: ['base', 'security', 'record', 'platform', 'port', 'rpc', 'http', 'kafka', 'broker', 'admin', 'client'],
-  cli: [
-    'base',
-    'contracts',
-    'security',
-    'record',
-    'platform',
-    'client',
-    'admin',
-    'broker',
-    'controller',
-    'storage',
-    'metadata',
-    'schema',
-    'values',
-    'server',
-    'connect',
-    'sql',
-    'worker',
-  ],
-};
+const allowed = Object.fromEntries(FOLDERS.map(([name, , mayImport]) => [name, mayImport.split(' ')]));
 /** Composition roots: the only file of a folder that may also import impure folders. */
 const composition: Record<string, readonly string[]> = {
   'client/connect.ts': ['platform', 'rpc'],
@@ -137,42 +27,6 @@ const composition: Record<string, readonly string[]> = {
 const impure = ['platform', 'server', 'worker', 'cli', 'port', 'rpc', 'http-server', 'http', 'kafka'];
 /** This file replaces Node's clock and timers when a user's code is simulated. */
 const IN_PLACE_OF_NODE = join(source, 'testing/process-time.ts');
-
-/**
- * The broker's layers, from the bottom up. Each may import those before it. A file belongs to the longest folder here that contains it,
- * except that every folder named `operations` is part of that one layer. Files directly in `src/broker` come last.
- */
-const inBroker = [
-  'config',
-  'time',
-  'access',
-  'remote',
-  'partition',
-  'queues',
-  'queues/schedules',
-  'links',
-  'maintenance',
-  'remote/tiers',
-  'coordinators',
-  'coordinators/groups',
-  'coordinators/transactions',
-  'coordinators/schemas',
-  'remote/backup',
-  'remote/restore',
-  'metrics/clients',
-  'membership',
-  'operations',
-  'metrics',
-  'rpc',
-  'assembly',
-];
-
-/** Returns the layer of a file in `src/broker`, or undefined if it is in none. */
-function brokerLayerOf(path: string): string | undefined {
-  const file = relative(join(source, 'broker'), path).replaceAll('\\', '/');
-  if (/(?:^|\/)operations\//.test(file)) return 'operations';
-  return inBroker.filter((folder) => file.startsWith(`${folder}/`)).sort((a, b) => b.length - a.length)[0];
-}
 
 function files(directory: string): string[] {
   return readdirSync(directory).flatMap((name) => {
@@ -245,29 +99,25 @@ function linesRejectedBy(plugin: string, text: string): number[] {
 }
 
 describe('the house is in order', () => {
-  test('docs/internals/ARCHITECTURE.md shows the same import table', () => {
-    const rows = readFileSync(join(root, 'docs/internals/ARCHITECTURE.md'), 'utf8').matchAll(/^\| `([\w/-]+)` \|.*\| (.+) \|$/gm);
-    const shown = [...rows].map(([, folder, list = '']) => [folder, list === 'nothing' ? [] : list.replaceAll('`', '').split(', ')]);
-    expect(Object.fromEntries(shown)).toEqual(allowed);
-  });
-
   test.each(['src', 'connectors'])('%s has no import cycles, not even of types', (folder) => {
     expect(circles(join(root, folder))).toEqual([]);
   });
 
-  test('imports between the folders of the broker point one way', () => {
-    const levelOf = (path: string) => (dirname(path) === join(source, 'broker') ? inBroker.length : inBroker.indexOf(brokerLayerOf(path)));
-    const within = imports.filter(({ path, target }) => {
-      return target.startsWith('.') && folderOf(path) === 'broker' && folderOf(resolve(dirname(path), target)) === 'broker';
-    });
-    expect(within.map(({ path }) => levelOf(path))).not.toContain(-1);
-    const upwards = within.filter(({ path, target }) => levelOf(resolve(dirname(path), target)) > levelOf(path));
-    expect(upwards.map(({ path, target }) => `${relative(root, path)} imports ${target}`)).toEqual([]);
+  test.each(['src/broker', 'src/features'])('the subfolders of %s import in one direction', (folder) => {
+    expect(() => layersOf(folder)).not.toThrow();
+  });
+
+  test('a folder may import only folders above it in the table', () => {
+    const names = FOLDERS.map(([name]) => name);
+    expect(names.filter((name, at) => allowed[name].some((target) => names.indexOf(target) >= at))).toEqual([]);
   });
 
   test('operations are protocol-independent and do not import protobuf or gRPC', () => {
     const wrong = imports.filter(({ path, target }) => {
-      return folderOf(path) === 'broker' && brokerLayerOf(path) === 'operations' && /(?:^@bufbuild|[\\/](?:gen|rpc)[\\/])/.test(target);
+      return (
+        /(?:broker|features).*[\\/](?:operations|links[\\/]controller)[\\/]/.test(relative(source, path)) &&
+        /(?:^@bufbuild|[\\/](?:gen|rpc)[\\/])/.test(target)
+      );
     });
     expect(wrong.map(({ path, target }) => `${relative(root, path)} imports ${target}`)).toEqual([]);
   });
@@ -381,12 +231,12 @@ describe('the house is in order', () => {
       'broker/partition/partition.ts',
       'broker/operations/produce/plain-records.ts',
       'broker/operations/topics/change-effect.ts',
-      'broker/queues/dead-letter-copier.ts',
+      'features/queues/dead-letter-copier.ts',
       'broker/coordinators/schemas/log.ts',
-      ...['cluster', 'topic'].map((name) => `broker/remote/restore/operations/${name}.ts`),
-      'broker/remote/tiers/audit.ts',
-      'broker/remote/tiers/auditor.ts',
-      'broker/remote/tiers/expiry.ts',
+      ...['cluster', 'topic'].map((name) => `features/backups/restore/operations/${name}.ts`),
+      'features/tiers/audit.ts',
+      'features/tiers/auditor.ts',
+      'features/tiers/expiry.ts',
       'broker/time/steady-clock.ts',
       'broker/time/trusted-clock.ts',
     ];
@@ -398,7 +248,7 @@ describe('the house is in order', () => {
       'broker/access/authorization/audit.ts',
       'broker/access/logins/logins.ts',
       // The times of backups, and the age at which a pack is written again. Deletions use the trusted clock.
-      ...['backups', 'cut', 'pack-audit', 'series', 'verifier'].map((name) => `broker/remote/backup/${name}.ts`),
+      ...['backups', 'cut', 'pack-audit', 'series', 'verifier'].map((name) => `features/backups/backup/${name}.ts`),
       ...broker,
       ...client,
       ...delays,
@@ -442,17 +292,17 @@ describe('the house is in order', () => {
       'admin/flows/survey.ts',
       'admin/flows/unread.ts',
       'broker/assembly/context.ts',
-      'broker/remote/restore/seeder.ts',
+      'features/backups/restore/seeder.ts',
       'broker/time/peer-clocks.ts',
-      'broker/links/mirrors/mirror.ts',
-      'broker/links/mirrors/status.ts',
-      'broker/coordinators/groups/operations/group-positions.ts',
+      'features/links/mirrors/mirror.ts',
+      'features/links/mirrors/status.ts',
+      'broker/operations/groups/group-positions.ts',
       'broker/metrics/groups.ts',
-      'broker/operations/health/store.ts',
-      'broker/links/operations/group-offsets.ts',
-      'broker/links/operations/rules/transactions.ts',
-      'broker/links/operations/cuts/keeper.ts',
-      'broker/links/operations/cuts/rewind.ts',
+      'features/backups/health.ts',
+      'features/links/controller/group-offsets.ts',
+      'features/links/controller/rules/transactions.ts',
+      'features/links/controller/cuts/keeper.ts',
+      'features/links/controller/cuts/rewind.ts',
       'streams/task/time-bound.ts',
       'streams/task/topic-limits.ts',
       'worker/aws/keys.ts',

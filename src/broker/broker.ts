@@ -1,5 +1,5 @@
 /**
- * A complete broker: data directory, cluster, storage, Raft host, metadata, controller, partitions and services. All impure dependencies
+ * The core of a broker: data directory, cluster, storage, Raft host, metadata, controller, partitions and services. All impure dependencies
  * come from {@link BrokerOptions}, so the same code runs in production and in simulation.
  */
 
@@ -19,7 +19,7 @@ import { askPeersForTrust, describeTrustHandler } from './access/brokers/trust.t
 import { Logins } from './access/logins/logins.ts';
 import { Quotas } from './access/quotas/quotas.ts';
 import { openAccess } from './assembly/access.ts';
-import { type Assembly, assemble } from './assembly/assembly.ts';
+import { type AssembleFeatures, type Assembly, assemble } from './assembly/assembly.ts';
 import { leaderTransferOptions } from './assembly/membership.ts';
 import type { BoundListeners, BrokerOptions } from './assembly/options.ts';
 import { Lifecycle } from './assembly/parts.ts';
@@ -31,7 +31,6 @@ import { identifyHandler, type Requester } from './membership/identify.ts';
 import { transferUntilJoined, transferWhileUnregistered } from './membership/leader-transfer.ts';
 import { type Readiness, readinessOf } from './membership/readiness.ts';
 import type { Observation } from './metrics/observation.ts';
-import type { BrokerOperations } from './operations/broker-operations.ts';
 import type { RebuildProgress } from './partition/outdated-copy.ts';
 import { Dispatcher } from './rpc/dispatcher.ts';
 import { withRequestQuota } from './rpc/request-quota.ts';
@@ -71,7 +70,7 @@ export interface Broker {
  * Locks the data directory, opens the listeners and resolves. The rest of the startup runs in the background, because a new cluster forms
  * only when all its voters are listening (see {@link Broker.ready}). Throws DATA_DIRECTORY, LISTENER or UNSUPPORTED_VERSION.
  */
-export async function startBroker(given: BrokerOptions): Promise<Broker> {
+export async function startCore(given: BrokerOptions, assembleFeatures: AssembleFeatures): Promise<Broker> {
   const metadata = new MetadataStore();
   const { gate, ...dials } = openAccess(given, metadata);
   const options = { ...given, ...dials, fatal: once(given.fatal) };
@@ -90,7 +89,6 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
   dispatcher.addUnary(identifyHandler(dataDirectory, (requester) => broker?.registered(requester)));
   dispatcher.addUnary(describeTrustHandler(options.config.security, options.listenerCertificates));
   try {
-    const operations = Promise.withResolvers<BrokerOperations>();
     const { listeners } = options.config;
     const addresses = () => [...(broker?.addresses.values() ?? [])];
     const service = gate(
@@ -100,7 +98,7 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
       () => broker?.authorizer,
     );
     const askPeers = askPeersForTrust(options.config, metadata, options.connect);
-    const served = await options.serve({ listeners, service, logins, quotas, operations: operations.promise, askPeers, log: options.log });
+    const served = await options.serve({ listeners, service, logins, quotas, askPeers, log: options.log });
     parts.add('listeners', {
       stop: (leftMs) => {
         dispatcher.clear();
@@ -118,7 +116,7 @@ export async function startBroker(given: BrokerOptions): Promise<Broker> {
       quotas,
       served,
       parts,
-      serving: operations.resolve,
+      assembleFeatures,
     });
     return broker;
   } catch (error) {
@@ -139,8 +137,7 @@ interface ListeningBroker {
   readonly served: BoundListeners;
   /** The services for the directory and the listeners. {@link assemble} adds the others. */
   readonly parts: Lifecycle;
-  /** Called with the client operations once the broker serves clients. */
-  readonly serving: (operations: BrokerOperations) => void;
+  readonly assembleFeatures: AssembleFeatures;
 }
 
 /**
@@ -249,7 +246,7 @@ class RunningBroker implements Broker {
   async #assemble(): Promise<Assembly> {
     const { options, dataDirectory, dispatcher, metadata, audit, quotas, parts } = this.#listening;
     const cluster = await dataDirectory.formation.form(this.#stopping.signal);
-    const assembly = await assemble({
+    const assembly = await assemble(this.#listening.assembleFeatures, {
       options,
       dataDirectory,
       cluster,
@@ -270,7 +267,7 @@ class RunningBroker implements Broker {
       .then(() => assembly.security.initialUsers.settle(this.#stopping.signal))
       .then(
         () => {
-          this.#listening.serving(assembly.serveClients(this.#listening.logins, this.#stopping.signal));
+          assembly.serveClients(this.#listening.logins, this.#stopping.signal);
           this.#awaitRemoval(assembly);
           void transferWhileUnregistered(metadata, this.#stopping.signal, leaderTransferOptions(assembly.assemblyContext));
           void assembly.assemblyContext.outdated?.settle(rebuildProgress(assembly), this.#stopping.signal);

@@ -1,8 +1,6 @@
 /** Decides when an object that is no longer referenced may be deleted from the bucket. */
 import type { Environment } from '../base/environment.ts';
 import type { ClusterId } from '../base/ids.ts';
-import type { RemoteConfig } from '../broker/config/remote.ts';
-import type { TrustedClock } from '../broker/time/trusted-clock.ts';
 import { type BackupWithMarkers, scanBackups } from './backup-listing.ts';
 import type { Bucket } from './bucket.ts';
 import { HeldObjects } from './held-objects.ts';
@@ -12,7 +10,7 @@ import { clusterOf, timeOfId } from './keys.ts';
 export const DELAY_PRECISION = 1 / 16;
 
 /** Returns how long to wait before trying again to delete objects that the store's retention policy protects. */
-export function retainedRetryMs({ deleteDelayMs }: Pick<RemoteConfig, 'deleteDelayMs'>): number {
+export function retainedRetryMs({ deleteDelayMs }: { readonly deleteDelayMs: number }): number {
   return deleteDelayMs * DELAY_PRECISION;
 }
 
@@ -20,8 +18,9 @@ export interface HorizonOptions {
   readonly clusterId: ClusterId;
   readonly bucket: Bucket;
   readonly environment: Environment;
-  readonly clock: Pick<TrustedClock, 'nowMs'>;
-  readonly config: () => Pick<RemoteConfig, 'deleteDelayMs' | 'adoptedClusters'>;
+  /** The wall clock. It gives undefined while it cannot be trusted. */
+  readonly clock: { nowMs(): number | undefined };
+  readonly config: () => { readonly deleteDelayMs: number; readonly adoptedClusters: readonly string[] };
   /** Reads which objects these backups need. */
   readonly readHeldObjects: (backups: readonly BackupWithMarkers[], signal: AbortSignal) => Promise<HeldObjects>;
 }

@@ -6,7 +6,6 @@ import type { Environment, Logger } from '../base/environment.ts';
 import { messageOf } from '../base/errors.ts';
 import { isObjectUnreadable, RemoteStorageError } from '../base/object-store.ts';
 import { ByteRateLimiter } from '../base/rate-limiter.ts';
-import type { RemoteConfig } from '../broker/config/remote.ts';
 import type { BatchRun } from '../storage/types.ts';
 import type { BlockReference } from './blocks.ts';
 import type { Buckets } from './bucket.ts';
@@ -33,7 +32,7 @@ export interface RemoteReaderOptions {
   readonly buckets: Buckets;
   readonly environment: Environment;
   readonly log: Logger;
-  readonly config: () => Pick<RemoteConfig, 'cacheBytes' | 'timeoutMs' | 'downloadBytesPerSecond'>;
+  readonly config: () => Readonly<Record<'cacheBytes' | 'timeoutMs' | 'downloadBytesPerSecond', number>>;
 }
 
 /** The part of a log that is in the bucket. */

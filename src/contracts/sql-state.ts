@@ -60,7 +60,10 @@ export function applicationIn(name: string): { readonly application: string; rea
   return own === undefined ? undefined : { application: APPLICATION_PREFIX + own, number: Number(number) };
 }
 
-/** A step of a stored plan (see `sql/plan/steps.ts`), reduced to the fields that are needed to find the topics that the query reads. */
+/**
+ * A step of a stored plan (see `src/sql/ksql/plan/steps.ts`), reduced to the fields that are needed to find the topics that the query
+ * reads.
+ */
 export interface StoredStep {
   readonly source?: { readonly topic: string; readonly guess?: { readonly unseen: readonly string[] } };
   readonly input?: StoredStep;

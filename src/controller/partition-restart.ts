@@ -1,7 +1,8 @@
 /**
  * Restarts a partition with an empty log or from a backup, at an operator's request, after all its replicas are permanently lost
- * (ADR 13). The broker that took the request has surveyed the cluster first (broker/operations/cluster/restart-survey.ts). The new
- * replica's broker writes the log (empty-log.ts and lost-partition/seed.ts in broker/remote/restore).
+ * (ADR 13). The broker that took the request has surveyed the cluster first
+ * (src/features/backups/restore/lost-partition/restart-survey.ts). The new replica's broker writes the log (empty-log.ts and
+ * lost-partition/seed.ts in src/features/backups/restore).
  */
 import { must } from '../base/assert.ts';
 import { FlotillaError } from '../base/errors.ts';

@@ -1,10 +1,17 @@
 /** The checks that a follower makes on an append before it changes anything. */
 
-import type { AppendRequest } from '../raft/core/types.ts';
 import { type ChainResult, chainAfter } from './chain.ts';
 import { decodeConfiguration } from './configuration.ts';
 import { type Entry, EntryKind } from './entry.ts';
 import type { LogPosition } from './types.ts';
+
+/** The entries that a leader of this term sends, and the position that they follow. */
+interface Append {
+  readonly prevIndex: number;
+  readonly prevTerm: number;
+  readonly term: number;
+  readonly entries: readonly Entry[];
+}
 
 const chain: ChainResult = { chainHigh: 0, chainLow: 0 };
 
@@ -22,12 +29,7 @@ export function continuesChain(previous: LogPosition, entry: Entry): boolean {
 /**
  * Whether the request's entries are consecutive, with ascending terms and readable configurations. No correct leader sends anything else.
  */
-export function isWellFormed({
-  prevIndex,
-  prevTerm,
-  term,
-  entries,
-}: Pick<AppendRequest, 'prevIndex' | 'prevTerm' | 'term' | 'entries'>): boolean {
+export function isWellFormed({ prevIndex, prevTerm, term, entries }: Append): boolean {
   let index = prevIndex;
   let before = prevTerm;
   for (const entry of entries) {

@@ -25,7 +25,7 @@ export const EntryKind = {
   batch: 0,
   /** The empty entry that a new leader commits first. */
   noop: 1,
-  /** A configuration: see raft/core/configuration.ts. */
+  /** A configuration: see configuration.ts. */
   config: 2,
   setLogStart: 3,
   tombstoneFloor: 4,

@@ -6,8 +6,9 @@ import { collectDefaultMetrics, type Metric as PromMetric, Registry } from 'prom
 import { must } from '../base/assert.ts';
 import { LATENCY_BOUNDS_MS, type LatencyHistogram } from '../base/latency-histogram.ts';
 import type { Broker } from '../broker/broker.ts';
-import { type Metric, metrics, type Sample } from '../broker/metrics/metrics.ts';
+import type { Metric, Sample } from '../broker/metrics/metrics.ts';
 import type { Observation } from '../broker/metrics/observation.ts';
+import { metrics } from '../features/metrics.ts';
 import type { HttpReply } from '../http-server/routes.ts';
 import { clientSeriesText } from './client-series.ts';
 

@@ -1,8 +1,8 @@
 /** An API of Kafka's protocol: its request, its response and its handler. */
 
 import type { Budget } from '../base/budget.ts';
-import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import type { Call } from '../broker/operations/call.ts';
+import type { ServedOperations } from '../features/operations.ts';
 import type { KafkaError } from './errors.ts';
 import { knownErrors } from './known-errors.ts';
 import type { SessionState } from './session-state.ts';
@@ -17,7 +17,7 @@ export class UnansweredRequestError extends Error {
 export interface KafkaCall extends Call {
   readonly version: number;
   readonly budget: Budget;
-  readonly operations: BrokerOperations;
+  readonly operations: ServedOperations;
   /** All served APIs. */
   readonly apis: ReadonlyMap<number, Api>;
   /**

@@ -1,9 +1,10 @@
 /** Connects a socket that speaks Kafka's protocol to its session. */
+
 import type { Socket } from 'node:net';
 import type { Timer } from '../base/environment.ts';
 import { FlotillaError } from '../base/errors.ts';
 import { type MemoryShare, STALLED_MS, UNRESERVED_BYTES } from '../base/request-memory.ts';
-import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../features/operations.ts';
 import { borrowReads } from '../port/borrowed-reads.ts';
 import { slotOf } from '../port/connection-slot.ts';
 import { SendBatch } from '../port/direct-sends.ts';
@@ -16,7 +17,7 @@ import { KafkaSession } from './session.ts';
 import { MalformedMessageError } from './wire/reader.ts';
 
 export interface ConnectionOptions {
-  readonly operations: BrokerOperations;
+  readonly operations: ServedOperations;
   readonly memory: KafkaMemory;
   /** Limits the time that the requests of all connections take in one turn of the event loop. */
   readonly turns: RequestTurns;

@@ -1,8 +1,9 @@
 /** Kafka's protocol as one of the protocols that share a port. */
+
 import type { Socket } from 'node:net';
 import type { Logger } from '../base/environment.ts';
 import { messageOf } from '../base/errors.ts';
-import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../features/operations.ts';
 import type { Protocol } from '../port/protocol.ts';
 import { RateLimitedLog } from '../port/rate-limited-log.ts';
 import { KafkaConnection } from './connection.ts';
@@ -12,7 +13,7 @@ import { RequestTurns } from './request-turns.ts';
 export interface KafkaProtocolOptions {
   readonly listener: string;
   /** Resolves once the broker serves clients. */
-  readonly operations: Promise<BrokerOperations>;
+  readonly operations: Promise<ServedOperations>;
   readonly log: Logger;
 }
 
@@ -24,7 +25,7 @@ const MAX_FIRST_BYTE = 0x06;
 /** How long a client waits for a starting broker. After that, it should try another broker. */
 const STARTUP_WAIT_MS = 10_000;
 /** The state that all listeners of a broker share: the memory limits, and the budget of event loop time for requests. */
-const sharedByBroker = new WeakMap<BrokerOperations, { readonly memory: KafkaMemory; readonly turns: RequestTurns }>();
+const sharedByBroker = new WeakMap<ServedOperations, { readonly memory: KafkaMemory; readonly turns: RequestTurns }>();
 
 /** Accepts the Kafka connections of one listener. A connection that arrives while the broker starts waits until it serves clients. */
 export class KafkaProtocol implements Protocol {
@@ -70,7 +71,7 @@ export class KafkaProtocol implements Protocol {
     return this.#closed.promise;
   }
 
-  #connectionOf(socket: Socket, operations: BrokerOperations): KafkaConnection {
+  #connectionOf(socket: Socket, operations: ServedOperations): KafkaConnection {
     const { listener } = this.#options;
     const { broker } = operations;
     const shared = sharedByBroker.getOrInsertComputed(operations, () => ({

@@ -3,12 +3,13 @@
  * Only consecutive Produce requests are appended together and wait for their replicas concurrently. A long-polling request ends its wait
  * early if other kinds of request are queued.
  */
+
 import { BudgetPool } from '../base/budget-pool.ts';
 import { messageOf } from '../base/errors.ts';
 import type { Caller } from '../broker/access/caller.ts';
 import { REQUEST_MS, Throttle } from '../broker/access/quotas/throttle.ts';
-import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import { Appends } from '../broker/operations/produce/append.ts';
+import type { ServedOperations } from '../features/operations.ts';
 import { plainAddress } from '../security/address.ts';
 import { ANONYMOUS } from '../security/principal.ts';
 import { apiVersions } from './api/api-versions.ts';
@@ -24,7 +25,7 @@ import { SASL_AUTHENTICATE, SASL_HANDSHAKE, SessionLogin } from './session-login
 import type { SessionState } from './session-state.ts';
 
 export interface SessionOptions {
-  readonly operations: BrokerOperations;
+  readonly operations: ServedOperations;
   /** The listener that accepted the connection, and the client's address. */
   readonly listener: string;
   readonly host: string;

@@ -74,7 +74,7 @@ export type Links = ReadonlyMap<string, LinkImage>;
 export interface MirrorImage {
   /**
    * The name of the link that copies the topic. A promoted topic can outlive its link, and then gets a name here that no link can have
-   * (broker/links/operations/ownership.ts).
+   * (src/features/links/controller/ownership.ts).
    */
   readonly link: string;
   /** The id of that link, if it has one. */

@@ -5,12 +5,13 @@ import type { DescMethod } from '@bufbuild/protobuf';
 import { BudgetPool } from '../base/budget-pool.ts';
 import type { RemotePlatform } from '../base/object-store.ts';
 import { intoLog } from '../broker/access/authorization/audit.ts';
-import { type Broker, startBroker } from '../broker/broker.ts';
+import type { Broker } from '../broker/broker.ts';
 import { listenersForBrokers } from '../broker/config/broker-listeners.ts';
 import type { BrokerConfig } from '../broker/config/config.ts';
 import { exposedListeners, exposureWarning } from '../broker/config/protection.ts';
-import type { BrokerOperations } from '../broker/operations/broker-operations.ts';
 import { isBetweenBrokers } from '../broker/rpc/dispatcher.ts';
+import { startBroker } from '../features/broker.ts';
+import type { ServedOperations } from '../features/operations.ts';
 import { HttpGuard } from '../http/guard.ts';
 import { Probes } from '../http/probes.ts';
 import { HttpProtocol } from '../http/protocol.ts';
@@ -72,7 +73,7 @@ export async function composeBroker(
     createTransport: (options) => new RpcPeerTransport({ ...options, budgetScale: config.budgetScale }),
     serve: ({ listeners, service, logins, quotas, operations, askPeers }) => {
       guard.logins = logins;
-      let served: BrokerOperations | undefined;
+      let served: ServedOperations | undefined;
       void operations.then((ready) => {
         served = ready;
         guard.authorizer = ready.broker.authorizer;

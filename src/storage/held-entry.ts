@@ -4,7 +4,7 @@ import { ENTRY_HEADER_BYTES, type Entry, type EntryKind } from '../entry/entry.t
 
 /**
  * A compact copy of a Raft entry that waits in memory before it is written to a segment (log/held-tails.ts). It reads its fields from a
- * memory block that it shares with other entries, in the layout of raft/core/entry.ts. A decoded entry with its two byte views takes
+ * memory block that it shares with other entries, in the layout of src/entry/entry.ts. A decoded entry with its two byte views takes
  * several times the memory, and a broker holds a hundred thousand entries.
  */
 export class HeldEntry implements Entry {

@@ -8,6 +8,7 @@ import { Logins } from '../../src/broker/access/logins/logins.ts';
 import { Quotas } from '../../src/broker/access/quotas/quotas.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
+import type { FeatureHooks } from '../../src/broker/operations/feature-hooks.ts';
 import { ProduceLoad } from '../../src/broker/operations/fetch/catch-up-reads.ts';
 import { FetchLoad } from '../../src/broker/operations/fetch/fetch-load.ts';
 import { RequestCounts } from '../../src/broker/operations/health/request-counts.ts';
@@ -20,7 +21,6 @@ import type { Partition } from '../../src/broker/partition/partition.ts';
 import type { Partitions } from '../../src/broker/partition/partitions.ts';
 import { ClientMetrics } from '../../src/broker/telemetry/client-metrics.ts';
 import { SteadyClock } from '../../src/broker/time/steady-clock.ts';
-import type { MirrorHost } from '../../src/features/links/mirrors/host.ts';
 import { MetadataStore } from '../../src/metadata/view.ts';
 import { crc32c } from '../../src/platform/crc32c.ts';
 import { nodeCryptography } from '../../src/platform/cryptography.ts';
@@ -54,9 +54,16 @@ export function contextOf(
   const codecs = { compression: new CompressionTable([]), crc32c };
   const audit = new Audit({ config, environment, log: silentLogger });
   const late = createLateModules();
-  // This broker has no store, no findings and no mirrors. A test that needs another module binds it.
-  for (const name of ['tiers', 'storeProbe', 'topicPurge', 'backups', 'findings', 'lossDetector'] as const) late[name].bind(undefined);
-  late.mirrors.bind({ led: () => [] } as unknown as MirrorHost);
+  // This broker has no findings, and a mock of features that are not in use. A test that needs another module binds it.
+  for (const name of ['findings', 'lossDetector'] as const) late[name].bind(undefined);
+  const unused: Partial<FeatureHooks> = {
+    tiersOf: () => undefined,
+    checkAclDeletion() {},
+    queuesWithoutOwner: () => [],
+    storeReport: () => undefined,
+    linkProblems: () => [],
+  };
+  late.features.bind(unused as FeatureHooks);
   late.recordChecks.bind({ refusalOf: async () => undefined });
   return {
     config,

@@ -1,12 +1,12 @@
 import { create, type MessageInitShape } from '@bufbuild/protobuf';
 import { expect } from 'vitest';
 import { type ErrorCode, FlotillaError } from '../../src/base/errors.ts';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import type { Call } from '../../src/broker/operations/call.ts';
 import { Client } from '../../src/client/client.ts';
 import type { Consumer } from '../../src/client/consumer/consumer.ts';
 import type { ConsumerRecord } from '../../src/client/consumer/fetch-buffer.ts';
 import type { ConsumerOptions } from '../../src/client/consumer/options.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { loadCron } from '../../src/features/schedules/calendar.ts';
 import {
   Data,
@@ -107,14 +107,14 @@ export class SimWorld implements AsyncDisposable {
   }
 
   /** Returns the operations that a broker offers to clients of any protocol. */
-  async served(brokerId: number): Promise<BrokerOperations> {
+  async served(brokerId: number): Promise<ServedOperations> {
     const { operations } = this.cluster.machine(brokerId);
     if (operations === undefined) throw new Error(`broker ${brokerId} has never run`);
     return this.settle(operations);
   }
 
   /** Runs an operation on a broker, as an anonymous caller. */
-  async ask<T>(brokerId: number, operation: (served: BrokerOperations, call: Call) => Promise<T> | T): Promise<T> {
+  async ask<T>(brokerId: number, operation: (served: ServedOperations, call: Call) => Promise<T> | T): Promise<T> {
     const served = await this.served(brokerId);
     return this.settle(Promise.resolve(operation(served, call)));
   }
@@ -148,7 +148,7 @@ export class SimWorld implements AsyncDisposable {
 
   /** Appends a batch whose records nobody has looked at, as releases before feature level 9 did. */
   async storeUnchecked(topic: Topic, batch: Uint8Array): Promise<void> {
-    const { broker } = await (this.cluster.machine(await this.leaderOf(topic)).operations as Promise<BrokerOperations>);
+    const { broker } = await (this.cluster.machine(await this.leaderOf(topic)).operations as Promise<ServedOperations>);
     const time = maxTimestampOf(batch);
     const inspection = { oldestTimestamp: time, newestTimestamp: time, hasUntimed: false, largestRecordBytes: 0, keyless: [] };
     const partition = broker.partitions.find(broker.partitions.topicIdOf(topic.name), 0);

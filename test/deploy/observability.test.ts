@@ -6,8 +6,8 @@ import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { dashboard } from '../../scripts/dashboard.ts';
 import { root } from '../../scripts/repository.ts';
-import { metrics } from '../../src/broker/metrics/metrics.ts';
 import type { Status } from '../../src/connect/cluster/status-log.ts';
+import { metrics } from '../../src/features/metrics.ts';
 import { processMetrics } from '../../src/http/metrics.ts';
 import { renderMetrics } from '../../src/worker/http/metrics.ts';
 

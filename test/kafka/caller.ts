@@ -1,6 +1,7 @@
 /** A client that speaks Kafka's protocol to a simulated broker. It sends the given request in the given version, and never retries. */
+
 import { countReferences } from '../../src/base/counted-buffers.ts';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import type { Api, ApiDefinition } from '../../src/kafka/api.ts';
 import { KafkaSession, type SessionOptions } from '../../src/kafka/session.ts';
@@ -22,7 +23,7 @@ export class KafkaCaller {
   readonly #clientId: string;
   #sent = 0;
 
-  private constructor(world: World, operations: BrokerOperations, clientId: string, limits: SharedLimits = {}) {
+  private constructor(world: World, operations: ServedOperations, clientId: string, limits: SharedLimits = {}) {
     this.#world = world;
     this.#clientId = clientId;
     this.session = new KafkaSession({
@@ -47,7 +48,7 @@ export class KafkaCaller {
   }
 
   /** Like `connect`, but does not advance the simulated time. `changed` replaces some of the broker's operations. */
-  static async open(world: World, brokerId: number, clientId: string, changed: Partial<BrokerOperations> = {}): Promise<KafkaCaller> {
+  static async open(world: World, brokerId: number, clientId: string, changed: Partial<ServedOperations> = {}): Promise<KafkaCaller> {
     const { operations } = world.cluster.machine(brokerId);
     if (operations === undefined) throw new Error(`broker ${brokerId} has never run`);
     return new KafkaCaller(world, { ...(await operations), ...changed }, clientId);
@@ -55,7 +56,7 @@ export class KafkaCaller {
 
   /** Like `connect`, for a connection that shares `limits` with others. */
   static async sharing(world: World, brokerId: number, limits: SharedLimits): Promise<KafkaCaller> {
-    return new KafkaCaller(world, await (world.cluster.machine(brokerId).operations as Promise<BrokerOperations>), 'test', limits);
+    return new KafkaCaller(world, await (world.cluster.machine(brokerId).operations as Promise<ServedOperations>), 'test', limits);
   }
 
   /** Resolves when the response arrives. Settle the promise, or use {@link ask}. */

@@ -1,7 +1,8 @@
 /** The memory that Kafka connections share is free again when their requests are done, however they ended. */
+
 import { expect, it, onTestFinished } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { LAPSE_MS } from '../../src/kafka/connection.ts';
 import { KafkaProtocol } from '../../src/kafka/protocol.ts';
@@ -24,7 +25,7 @@ async function open() {
   const settings = ['listeners=A://127.0.0.1:0,B://127.0.0.1:0', 'inter.broker.listener.name=A', 'flotilla.kafka.memory.bytes=1MiB'];
   const environment = new ManualEnvironment();
   const broker = contextOf([], environment, settings);
-  const operations = Promise.resolve({ broker, logins: loginsOf(broker) } as unknown as BrokerOperations);
+  const operations = Promise.resolve({ broker, logins: loginsOf(broker) } as unknown as ServedOperations);
   const ports = await openPorts({
     listeners: broker.config.listeners,
     protocols: ({ name }) => [new KafkaProtocol({ listener: name, operations, log: silentLogger })],

@@ -1,11 +1,12 @@
 /** Checks that real connections from misbehaving clients end quickly, and do not affect other clients. */
+
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { STALLED_MS } from '../../src/base/request-memory.ts';
 import { Account, Quotas } from '../../src/broker/access/quotas/quotas.ts';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import type { Partition } from '../../src/broker/partition/partition.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { fetch } from '../../src/kafka/api/fetch.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
@@ -45,7 +46,7 @@ async function open(...settings: string[]): Promise<void> {
   ]);
   fetches = broker.fetchLoad.streams;
   counted = (api) => broker.requests.methods.get(`Kafka/${api}`)?.succeeded;
-  const operations = Promise.resolve({ broker, logins: loginsOf(broker) } as unknown as BrokerOperations);
+  const operations = Promise.resolve({ broker, logins: loginsOf(broker) } as unknown as ServedOperations);
   protocols = ({ name }) => [new KafkaProtocol({ listener: name, operations, log })];
   ({ ports, port } = await portWith({ log, protocols }));
 }

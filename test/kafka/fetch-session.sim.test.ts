@@ -1,8 +1,9 @@
 /** Tests that a fetch session skips partitions with nothing new, and still reports everything that happens to them. */
+
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type ErrorCode, ErrorCodes } from '../../src/base/errors.ts';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { Partitions } from '../../src/broker/partition/partitions.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { fetch, UNCOUNTED_PARTITIONS } from '../../src/kafka/api/fetch.ts';
 import type { Written } from '../../src/kafka/wire/codec.ts';
 import { hostOf } from '../../src/testing/world/cluster.ts';
@@ -43,7 +44,7 @@ async function atTheEnd(name: string, options: Parameters<typeof openSession>[3]
   const { topic, caller } = await TopicCaller.open(world, name);
   await world.send(topic, 'a');
   const leader = await world.leaderOf(topic);
-  const { broker } = await (world.cluster.machine(leader).operations as Promise<BrokerOperations>);
+  const { broker } = await (world.cluster.machine(leader).operations as Promise<ServedOperations>);
   const { state } = broker.partitions.find(broker.partitions.topicIdOf(name), 0);
   return { leader, state, next: await openSession(caller, name, [1], options) };
 }

@@ -1,7 +1,8 @@
 /** What Kafka's clients learn about leader epochs once the first entries of those epochs are gone. */
+
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, MAX_TIMESTAMP, type Partition } from '../../src/broker/partition/partition.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { listOffsets } from '../../src/kafka/api/list-offsets.ts';
 import { offsetForLeaderEpoch } from '../../src/kafka/api/offset-for-leader-epoch.ts';
 import { readBatchHeader, splitBatches } from '../../src/record/batch.ts';
@@ -39,7 +40,7 @@ beforeEach(async () => {
 afterEach(() => world[Symbol.asyncDispose]());
 
 async function partitionOn(brokerId: number): Promise<Partition> {
-  const { broker } = await (world.cluster.machine(brokerId).operations as Promise<BrokerOperations>);
+  const { broker } = await (world.cluster.machine(brokerId).operations as Promise<ServedOperations>);
   return broker.partitions.find(broker.partitions.topicIdOf(topic.name), 0);
 }
 

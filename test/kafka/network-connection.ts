@@ -1,5 +1,5 @@
 /** A Kafka connection over the simulated network. Requests and responses arrive late but in order, or are lost with the connection. */
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { saslAuthenticate } from '../../src/kafka/api/sasl-authenticate.ts';
 import { saslHandshake } from '../../src/kafka/api/sasl-handshake.ts';
@@ -174,7 +174,7 @@ export class ServerEnd {
     this.#session?.close();
   }
 
-  #serve(operations: BrokerOperations): void {
+  #serve(operations: ServedOperations): void {
     if (this.#isClosed) return;
     const pipe = this.#pipe;
     const session = new KafkaSession({

@@ -1,9 +1,10 @@
 /** A connection's login and its renewals, request by request. */
+
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { silentLogger } from '../../src/base/environment.ts';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { LOGIN_TIMEOUT_MS } from '../../src/broker/access/logins/logins.ts';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { saslAuthenticate } from '../../src/kafka/api/sasl-authenticate.ts';
@@ -36,7 +37,7 @@ async function brokerWith(settings: readonly string[], base?: string[]) {
   await rig.setUser('alice', 'secret');
   const replica = new FakeReplica();
   const broker = { ...contextOf([await openPartition(replica, rig.environment)], rig.environment), config: rig.config };
-  return { rig, replica, operations: { broker, logins: rig.logins } as unknown as BrokerOperations };
+  return { rig, replica, operations: { broker, logins: rig.logins } as unknown as ServedOperations };
 }
 
 async function connect(settings: readonly string[] = [], base?: string[]) {

@@ -1,6 +1,7 @@
 /** One connection over time: its client id and its login change, and many requests pass through its limits. */
+
 import { expect, it } from 'vitest';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import { saslAuthenticate } from '../../src/kafka/api/sasl-authenticate.ts';
@@ -22,7 +23,7 @@ async function connect() {
   const failures: unknown[] = [];
   const session = new KafkaSession({
     ...ORIGIN,
-    operations: { broker, logins: rig.logins } as unknown as BrokerOperations,
+    operations: { broker, logins: rig.logins } as unknown as ServedOperations,
     sendResponse: (_parts, sent) => sent(),
     failed: (error) => failures.push(error),
   });

@@ -1,7 +1,8 @@
 /** Tests how much one connection may have in flight, with a broker whose log the test controls. */
+
 import { beforeEach, expect, it } from 'vitest';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import type { BrokerContext } from '../../src/broker/operations/context.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { fetch } from '../../src/kafka/api/fetch.ts';
 import { produce } from '../../src/kafka/api/produce.ts';
 import type { Api } from '../../src/kafka/api.ts';
@@ -37,7 +38,7 @@ function open(context: BrokerContext, options: Partial<SessionOptions> = {}): vo
   answers = [];
   sent = 0;
   session = new KafkaSession({
-    operations: { broker: context, logins: loginsOf(broker) } as BrokerOperations,
+    operations: { broker: context, logins: loginsOf(broker) } as ServedOperations,
     listener: 'PLAINTEXT',
     host: 'test',
     sendResponse: (parts, left) => {

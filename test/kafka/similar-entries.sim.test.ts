@@ -1,8 +1,9 @@
 /** Requests and responses with entries that differ in one part, and one client that asks on two listeners. */
+
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { BrokerId } from '../../src/base/ids.ts';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { NotLeaderError } from '../../src/broker/partition/not-leader.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { alterClientQuotas } from '../../src/kafka/api/alter-client-quotas.ts';
 import { createAcls } from '../../src/kafka/api/create-acls.ts';
 import { createTopics } from '../../src/kafka/api/create-topics.ts';
@@ -74,7 +75,7 @@ test('a quota entity is the same in any order of its parts, and another one if a
 });
 
 test('every response names a broker by its address on the listener of the request', async () => {
-  const served = (await world.cluster.machine(1).operations) as BrokerOperations;
+  const served = (await world.cluster.machine(1).operations) as ServedOperations;
   const { image } = served.broker.metadata;
   const listeners = new Map(Object.entries({ INSIDE: 'broker.local:9092', OUTSIDE: '[2001:db8::1]:443' }));
   const brokers = new Map(Array.from(image.brokers, ([id, known]) => [id, { ...known, listeners }]));

@@ -1,8 +1,9 @@
 /** Tests Kafka's transaction APIs, as clients of each generation use them. */
+
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type ErrorCode, ErrorCodes, FlotillaError } from '../../src/base/errors.ts';
 import { pause } from '../../src/base/pause.ts';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { apiVersions } from '../../src/kafka/api/api-versions.ts';
 import { describeTransactions } from '../../src/kafka/api/describe-transactions.ts';
 import { listTransactions } from '../../src/kafka/api/list-transactions.ts';
@@ -191,7 +192,7 @@ describe('an administrator', () => {
       const name = `visible-${delayMs}`;
       const writer = await open(name);
       await writer.produce(12);
-      const { broker, transactions } = (await world.cluster.machine(1).operations) as BrokerOperations;
+      const { broker, transactions } = (await world.cluster.machine(1).operations) as ServedOperations;
       const partition = broker.partitions.find(broker.partitions.topicIdOf(name), 0);
       // The marker arrives late, as it would from a coordinator on another broker.
       const writeMarker = partition.writeMarker.bind(partition);

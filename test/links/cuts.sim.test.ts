@@ -50,8 +50,8 @@ async function link(clusters: TwoClusters, configs: LinkConfigs = {}): Promise<v
 
 /** From now on, the link copies records but gets no cut, because a mock of the east's maker refuses. */
 function stopCuts({ east }: TwoClusters): Promise<void> {
-  return east.served(1).then(({ broker }) => {
-    broker.late.linkCuts.value.answer = () => Promise.reject(new FlotillaError('BROKER_NOT_AVAILABLE', 'The test refuses cuts.'));
+  return east.served(1).then(({ linkSource }) => {
+    linkSource.cutMaker.answer = () => Promise.reject(new FlotillaError('BROKER_NOT_AVAILABLE', 'The test refuses cuts.'));
   });
 }
 
@@ -222,7 +222,7 @@ test('rolls back all transactions of a topic or a partition that the source crea
   await transact(east, 'early');
   await link(clusters);
   // A mock of a mirror that is behind: from now on, each cut has an end in `debits` that its mirror does not reach.
-  const maker = (await east.served(1)).broker.late.linkCuts.value;
+  const maker = (await east.served(1)).linkSource.cutMaker;
   const answer = maker.answer.bind(maker);
   maker.answer = async (call) => {
     const cut = await answer(call);

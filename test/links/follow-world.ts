@@ -1,9 +1,10 @@
 /** Two simulated clusters, for the tests of what follows a link beside the records. */
+
 import { must } from '../../src/base/assert.ts';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import type { CommitInput } from '../../src/broker/operations/groups/groups.ts';
 import type { LinkFinding } from '../../src/client/index.ts';
 import { partitionKey } from '../../src/coordinator/group/state/partition-key.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import { LOGINS } from '../broker/access/closed-cluster.ts';
 import { anonymousCall } from '../broker/schemas/registry-requests.ts';
 import type { SimWorld } from '../broker/sim-world.ts';
@@ -49,7 +50,7 @@ export async function write(world: SimWorld, topic: string, partitions: number, 
   await world.settle(producer.close());
 }
 
-export function operationsOf({ cluster }: SimWorld, id = cluster.machines.find(({ isUp }) => isUp)?.id ?? 1): Promise<BrokerOperations> {
+export function operationsOf({ cluster }: SimWorld, id = cluster.machines.find(({ isUp }) => isUp)?.id ?? 1): Promise<ServedOperations> {
   return must(cluster.machine(id).operations, 'a running broker');
 }
 

@@ -1,12 +1,13 @@
 /** What health and metrics say about links. The west copies the east. */
+
 import { expect, test, vi } from 'vitest';
 import { withoutCopies } from '../../src/admin/flows/mirrors.ts';
 import { openFlows } from '../../src/admin/flows/open.ts';
-import { metrics } from '../../src/broker/metrics/metrics.ts';
-import type { BrokerOperations } from '../../src/broker/operations/broker-operations.ts';
 import { linkFindings } from '../../src/client/health/links.ts';
 import { Client } from '../../src/client/index.ts';
 import { ledMirrors, linkProblems } from '../../src/features/links/health.ts';
+import { metrics } from '../../src/features/metrics.ts';
+import type { ServedOperations } from '../../src/features/operations.ts';
 import type { SimWorld } from '../broker/sim-world.ts';
 import { TwoClusters, type TwoClustersOptions } from './two-clusters.ts';
 
@@ -92,8 +93,8 @@ test('an election in either cluster is no finding, also for a mirror that has lo
       for (let step = 0; step < 100; step++) {
         await time.run(100);
         for (const machine of west.cluster.machines.filter(({ isUp }) => isUp)) {
-          const { broker } = await (machine.operations as Promise<BrokerOperations>);
-          for (const { kind, named } of linkProblems(broker, ledMirrors(broker), true)) seen.add(`${kind} ${named}`);
+          const { links } = await (machine.operations as Promise<ServedOperations>);
+          for (const { kind, named } of linkProblems(links, ledMirrors(links), true)) seen.add(`${kind} ${named}`);
         }
       }
       await clusters.settle(world.cluster.start(id));
@@ -152,7 +153,7 @@ test('a caller who may not describe links gets counts, and no name', async () =>
   const { west } = clusters;
   clusters.cut();
   await clusters.time.run(120_000);
-  const { broker } = await (west.cluster.machine(1).operations as Promise<BrokerOperations>);
+  const { broker } = await (west.cluster.machine(1).operations as Promise<ServedOperations>);
   // A mock of the ACLs.
   vi.spyOn(broker.authorizer, 'allows').mockImplementation((_, action) => action !== 'describe-links');
   const shown = await findings(west);

@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import { expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
-import { ISOLATION, isolationEpochOf, removeIsolation, storeIsolation } from '../../src/features/queues/operations/isolation.ts';
+import { ISOLATION } from '../../src/broker/config/group-settings.ts';
+import { isolationEpochOf, removeIsolation, storeIsolation } from '../../src/features/queues/operations/isolation.ts';
 
 type Settings = Record<string, string>;
 const { signal } = new AbortController();

@@ -3,8 +3,9 @@
  * healed and the load has stopped, brokers and clients must report that they hold nothing. Once they are closed, they must leave nothing on
  * the simulated machines.
  */
-import { type Metric, metrics } from '../../src/broker/metrics/metrics.ts';
+import type { Metric } from '../../src/broker/metrics/metrics.ts';
 import type { Client } from '../../src/client/client.ts';
+import { metrics } from '../../src/features/metrics.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
 import { Violation } from './invariants.ts';
 

@@ -1,4 +1,5 @@
 import type { HeldClaim } from '../../security/groups.ts';
+import { BROKER } from '../../security/principal.ts';
 
 /** The sender of a request, in any protocol. */
 export interface Caller {
@@ -15,3 +16,6 @@ export interface Caller {
   /** The name of the listener that the caller connected to. Responses carry the brokers' addresses on this listener. */
   readonly listener: string;
 }
+
+/** The caller of an operation that a broker runs for itself. */
+export const BROKER_CALLER: Caller = { principal: BROKER, host: '', clientId: '', listener: '' };

@@ -1,19 +1,16 @@
 /** Assembles a broker's modules (its `BrokerComponents`) once its cluster is known. Each module depends only on earlier ones. */
 
-import { assembleBackups } from '../../features/backups/assembly.ts';
 import { CallerChannels } from '../access/brokers/on-behalf.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { Readiness } from '../membership/readiness.ts';
 import type { ObservedComponents } from '../metrics/observation.ts';
-import type { BrokerOperations } from '../operations/broker-operations.ts';
 import type { BrokerComponents } from './components.ts';
 import { type AssemblyOptions, openAssemblyContext } from './context.ts';
+import type { Features } from './features.ts';
 import { assembleMaintenance } from './maintenance.ts';
 import { assembleMembership } from './membership.ts';
 import { assemblePartitions } from './partitions.ts';
 import { joinQuorum } from './quorum.ts';
-import { assembleTiers } from './remote.ts';
-import { assembleSweep } from './restore.ts';
 import { assembleSchemas } from './schemas.ts';
 import { assembleSecurity } from './security.ts';
 import { observeComponents, readinessOfComponents, serveClients, serveHealth } from './services.ts';
@@ -22,11 +19,14 @@ import { observeComponents, readinessOfComponents, serveClients, serveHealth } f
 export interface Assembly extends BrokerComponents {
   readonly readiness: () => Readiness;
   readonly observe: () => Promise<ObservedComponents>;
-  /** Starts serving clients over gRPC, and returns the operations that the other protocols use. */
-  serveClients(logins: Logins, stopping: AbortSignal): BrokerOperations;
+  /** Starts serving clients. */
+  serveClients(logins: Logins, stopping: AbortSignal): void;
 }
 
-export async function assemble(options: AssemblyOptions): Promise<Assembly> {
+/** Builds the features on the core's modules, before any partition is open. */
+export type AssembleFeatures = (components: BrokerComponents) => Features;
+
+export async function assemble(assembleFeatures: AssembleFeatures, options: AssemblyOptions): Promise<Assembly> {
   const assemblyContext = await openAssemblyContext(options);
   const { parts } = assemblyContext;
   const hosted = assemblePartitions(assemblyContext);
@@ -42,23 +42,24 @@ export async function assemble(options: AssemblyOptions): Promise<Assembly> {
   const schemas = assembleSchemas(assemblyContext, hosted, quorum);
   const callerChannels = new CallerChannels({ ...assemblyContext.options, metadata: assemblyContext.metadata });
   const components = { assemblyContext, hosted, quorum, membership, maintenance, security, schemas, callerChannels };
+  const features = assembleFeatures(components);
+  hosted.broker.late.features.bind(features.hooks);
   const readiness = readinessOfComponents(components);
   serveHealth(components, readiness);
   followSettings(components);
-  addParts(components);
-  assembleBackups(components);
-  assembleSweep(assemblyContext, hosted.broker, quorum.quorum);
+  addParts(components, features);
   await parts.start();
   return {
     ...components,
     readiness,
-    observe: () => observeComponents(components),
-    serveClients: (logins, stopping) => serveClients(components, logins, stopping),
+    observe: () => observeComponents(components, features),
+    serveClients: (logins, stopping) => serveClients(components, features, logins, stopping),
   };
 }
 
 /** Registers the background services. They start in this order and stop in reverse order. */
-function addParts({ assemblyContext, hosted, quorum, membership, maintenance, security, schemas, callerChannels }: BrokerComponents): void {
+function addParts(components: BrokerComponents, features: Features): void {
+  const { assemblyContext, hosted, membership, maintenance, security, schemas, callerChannels } = components;
   const { parts, options } = assemblyContext;
   parts.add('partitions', hosted.broker.assignedReplicas);
   parts.add('disk room', hosted.diskMonitor);
@@ -68,17 +69,13 @@ function addParts({ assemblyContext, hosted, quorum, membership, maintenance, se
   parts.add('scrubber', maintenance.scrubber);
   parts.add('groups', hosted.coordinators);
   parts.add("the groups' topic", membership.offsetsTopic);
-  parts.add('queues', hosted.queues);
-  parts.add('schedules', hosted.schedules);
-  parts.add('mirrors', hosted.mirrors);
-  parts.add("the queues' limits", hosted.queueLimits);
+  features.addParts();
   parts.add('transaction coordinators', hosted.transactionCoordinators);
   parts.add("the transactions' topic", membership.transactionsTopic);
   parts.add('orphaned transactions', hosted.orphans);
   parts.add('calls to transaction coordinators', hosted.router);
   parts.add("the schemas' topic", schemas);
   parts.add('retention', maintenance.retention);
-  assembleTiers(assemblyContext, hosted, quorum);
   parts.add('expired producers', maintenance.producerExpiry);
   parts.add('initial users', security.initialUsers);
   parts.add('expired tokens', security.tokenSweeper);
@@ -90,6 +87,7 @@ function addParts({ assemblyContext, hosted, quorum, membership, maintenance, se
   parts.add('leaderships', membership.leaderships);
   parts.add('drain', membership.drain);
   parts.add('channels for HTTP callers', callerChannels);
+  features.addLastParts();
 }
 
 /** On a change of settings, notifies the modules that cache one or wait on a timer. The others read settings at each use. */

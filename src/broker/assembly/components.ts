@@ -10,7 +10,7 @@ import type { SecurityComponents } from './security.ts';
 /** A broker's assembled modules. */
 export interface BrokerComponents {
   readonly assemblyContext: AssemblyContext;
-  /** This broker's partitions, with the coordinators and queues that run on them. */
+  /** This broker's partitions, with the coordinators that run on them. */
   readonly hosted: HostedPartitions;
   readonly quorum: Quorum;
   readonly membership: Membership;

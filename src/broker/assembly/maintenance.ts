@@ -1,8 +1,6 @@
 /** Assembles the background work on logs: retention, compaction, scrubbing and the expiry of producers. */
 
 import type { PeriodicTask } from '../../base/periodic-task.ts';
-import { compactionLimitOf } from '../../features/links/cuts/limits.ts';
-import { awaitsQueue, keptFrom } from '../../features/queues/kept-records.ts';
 import { Cleaner } from '../maintenance/cleaner.ts';
 import { createProducerExpiry } from '../maintenance/producer-expiry.ts';
 import { Retention } from '../maintenance/retention.ts';
@@ -30,10 +28,9 @@ export function assembleMaintenance(assemblyContext: AssemblyContext, hosted: Ho
   const peers = () => [...broker.metadata.image.brokers.keys()].filter((id) => id !== broker.config.nodeId && host.isAlive(id));
   const retention = new Retention({
     partitions,
-    keptFrom: (partition) =>
-      keptFrom(partition, dynamic.now.queues.expiresUnfinished, awaitsQueue(broker.metadata.image, partition, broker.config.nodeId)),
+    keptFrom: (partition) => broker.late.features.value.keptFrom(partition),
     backfills: assemblyContext.backfills,
-    isKeptByLink: (partition) => hosted.mirrors.isKept(partition),
+    isKeptByLink: (partition) => broker.late.features.value.isKept(partition),
     partialRetention: broker.partialRetention,
     isDiskFull: () => hosted.diskMonitor.level === 'none',
     startsOf: (topic, signal) => fetchTopicStarts(hosted, topic, signal),
@@ -74,7 +71,7 @@ export function assembleMaintenance(assemblyContext: AssemblyContext, hosted: Ho
     get config() {
       return dynamic.now.cleaner;
     },
-    keptByLinkFrom: (partition) => compactionLimitOf(broker.metadata.image, partition, clock.nowMs()),
+    keptByLinkFrom: (partition) => broker.late.features.value.uncompactedFrom(partition),
     writtenBytes: () => storage.wal.statistics.bytes,
     wipeWal: () => storage.wal.wipeSoon(),
   });

@@ -35,7 +35,7 @@ export interface Membership {
 
 export function assembleMembership(
   assemblyContext: AssemblyContext,
-  { broker, coordinators, transactionCoordinators, schedules, mirrors, diskMonitor }: HostedPartitions,
+  { broker, coordinators, transactionCoordinators, diskMonitor }: HostedPartitions,
   { controller }: Quorum,
 ): Membership {
   const { options, storage, metadata, dynamic, moduleListeners } = assemblyContext;
@@ -67,8 +67,7 @@ export function assembleMembership(
   });
   moduleListeners.leadershipChanged.bind((partition) => {
     registration.leadershipChanged(partition);
-    schedules.leadershipChanged(partition);
-    mirrors.leadershipChanged(partition);
+    broker.late.features.value.leadershipChanged(partition);
     reassignments.changed();
   });
   moduleListeners.failedChanged.bind(() => reassignments.changed());

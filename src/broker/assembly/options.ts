@@ -6,7 +6,6 @@ import type { AuditOutput, Disk, Environment, Logger, LogLevel, StateStore } fro
 import type { BrokerId } from '../../base/ids.ts';
 import type { RemotePlatform } from '../../base/object-store.ts';
 import type { TokenRules, TokenVerifier } from '../../base/token-verifier.ts';
-import type { OpenSource } from '../../features/links/mirrors/source.ts';
 import type { MakeCore, PeerIdentity, PeerTransport } from '../../raft/types.ts';
 import type { CompressionTable } from '../../record/compression.ts';
 import type { Crc32c } from '../../record/types.ts';
@@ -17,7 +16,6 @@ import type { CertificateInUse } from '../access/certificate.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import type { Quotas } from '../access/quotas/quotas.ts';
 import type { BrokerConfig } from '../config/config.ts';
-import type { BrokerOperations } from '../operations/broker-operations.ts';
 import type { FlowSource } from '../operations/flows/flows.ts';
 
 /** A transport between brokers, with the handlers that this broker serves for it. */
@@ -66,8 +64,6 @@ export interface BrokerOptions {
    * reports no findings.
    */
   readonly openFlows?: ((platform: OwnPlatform, bootstrap: string, log: Logger) => Promise<FlowSource>) | undefined;
-  /** Connects to the source cluster of a cluster link. Without it the broker refuses links. */
-  readonly openSource?: OpenSource | undefined;
   /** Listeners that other machines can reach and that lack TLS or a login, for `cluster health`. Default: none, as in a simulation. */
   readonly exposedListeners?: readonly string[] | undefined;
   /** Returns the certificates in use. Not set if there is no TLS. */
@@ -99,8 +95,6 @@ export type Serve = (options: {
   readonly service: RpcService;
   readonly logins: Logins;
   readonly quotas: Pick<Quotas, 'admit'>;
-  /** The operations for protocols other than gRPC. Resolves once this broker serves clients. */
-  readonly operations: Promise<BrokerOperations>;
   /** Asks the other brokers what they trust, before changed certificate files are put into use. */
   readonly askPeers: AskPeersForTrust;
   readonly log: Logger;

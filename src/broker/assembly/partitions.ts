@@ -1,13 +1,6 @@
 /** Assembles the partitions that this broker holds, and the context that operations on them share. */
 
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
-import { assembleMirrors } from '../../features/links/mirrors/assembly.ts';
-import type { MirrorHost } from '../../features/links/mirrors/host.ts';
-import { assembleQueues } from '../../features/queues/assembly.ts';
-import type { QueueHost } from '../../features/queues/host.ts';
-import { LimitOperations } from '../../features/queues/operations/limits.ts';
-import { assembleSchedules } from '../../features/schedules/assembly.ts';
-import type { ScheduleHost } from '../../features/schedules/host.ts';
 import { BrokerAuthorizer } from '../access/authorization/broker-authorizer.ts';
 import { streamsSettingsWith } from '../config/group-settings.ts';
 import { type QueueSettings, queueSettings } from '../config/queue-settings.ts';
@@ -20,7 +13,7 @@ import type { BrokerContext } from '../operations/context.ts';
 import { ProduceLoad } from '../operations/fetch/catch-up-reads.ts';
 import { FetchLoad } from '../operations/fetch/fetch-load.ts';
 import { fetchRetained } from '../operations/groups/retained-records.ts';
-import { createLateModules } from '../operations/late-modules.ts';
+import { createLateModules, type LateModules } from '../operations/late-modules.ts';
 import type { ClusterContext } from '../operations/other-brokers.ts';
 import { Admission } from '../operations/produce/admission.ts';
 import { BatchValidator } from '../operations/produce/batch-validator.ts';
@@ -34,7 +27,6 @@ import { SteadyClock } from '../time/steady-clock.ts';
 import { TrustedClock } from '../time/trusted-clock.ts';
 import type { AssemblyContext } from './context.ts';
 import { assembleRemoteStorage } from './remote.ts';
-import { assembleRestore, type RestoreComponents } from './restore.ts';
 import { assembleTransactions, type TransactionComponents } from './transactions.ts';
 
 /**
@@ -43,17 +35,12 @@ import { assembleTransactions, type TransactionComponents } from './transactions
  */
 const DISK_SHARE = 7 / 8;
 
-/** This broker's partitions, with the coordinators, queues, schedules and mirrors that run on them. */
+/** This broker's partitions, with the coordinators that run on them. */
 export interface HostedPartitions extends ClusterContext, TransactionComponents {
   readonly others: BrokerChannels;
   readonly clock: TrustedClock;
   readonly coordinators: GroupCoordinators;
   readonly diskMonitor: DiskMonitor;
-  readonly queues: QueueHost;
-  readonly schedules: ScheduleHost;
-  readonly mirrors: MirrorHost;
-  readonly queueLimits: LimitOperations;
-  readonly restore: RestoreComponents;
 }
 
 export function assemblePartitions(assemblyContext: AssemblyContext): HostedPartitions {
@@ -77,8 +64,8 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   const partitions = new Partitions(brokerId, metadata, () => assemblyContext.host.keepAlive());
   const others = new BrokerChannels({ brokerId, connect, environment, addressOf: (id) => addressOf(metadata.image, localBroker, id) });
   const transactions = assembleTransactions(assemblyContext, { partitions, groups: coordinators, others, clock });
-  const remote = assembleRemoteStorage(assemblyContext, clock);
-  const restore = assembleRestore(assemblyContext, remote, () => diskMonitor.checkRecords());
+  const late = createLateModules();
+  const remote = assembleRemoteStorage(assemblyContext, clock, late);
   const assignedReplicas = assignReplicas(assemblyContext, {
     partitions,
     clock,
@@ -86,10 +73,9 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
     coordinators,
     diskMonitor,
     remote,
-    restore,
+    late,
     ...transactions,
   });
-  const late = createLateModules();
   const { compute } = options;
   const parts: Omit<BrokerContext, 'config'> = {
     fileConfig: dynamic.file,
@@ -131,12 +117,7 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
   const broker = Object.defineProperty(parts, 'config', { get: () => dynamic.now, enumerable: true }) as BrokerContext;
   audit.follow(() => dynamic.now);
   moduleListeners.quarantined.bind((group, replicaId) => assignedReplicas.quarantined(group, replicaId));
-  const queueLimits = new LimitOperations({ broker, coordinators, others, host: (): QueueHost => queues });
-  const queues = assembleQueues(assemblyContext, { broker, others }, settingsOf, queueLimits);
-  const schedules = assembleSchedules({ broker, others }, assemblyContext.decisionHold);
-  const mirrors = assembleMirrors(assemblyContext, broker, diskMonitor, schedules);
-  broker.late.mirrors.bind(mirrors);
-  return { broker, others, clock, coordinators, diskMonitor, queues, queueLimits, schedules, mirrors, restore, ...transactions };
+  return { broker, others, clock, coordinators, diskMonitor, ...transactions };
 }
 
 function coordinateGroups(
@@ -210,7 +191,7 @@ function assignReplicas(
     readonly coordinators: GroupCoordinators;
     readonly diskMonitor: DiskMonitor;
     readonly remote: RemoteStorage | undefined;
-    readonly restore: RestoreComponents;
+    readonly late: LateModules;
   },
 ): AssignedReplicas {
   const { partitions, hotKeys, coordinators, transactionCoordinators, diskMonitor } = components;
@@ -235,7 +216,9 @@ function assignReplicas(
     clock: components.clock,
     hotKeys,
     remote: components.remote?.reader,
-    seeder: components.restore.seeder,
+    get seeder() {
+      return components.late.features.value.seeder;
+    },
     outdated,
     log,
     machineOf: (topic, partition) => (topic === TRANSACTIONS_TOPIC ? transactionCoordinators : coordinators).machineOf(topic, partition),

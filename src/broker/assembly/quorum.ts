@@ -2,11 +2,11 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, METADATA_GROUP, type TopicId } from '../../base/ids.ts';
+import { tombstoneRecords } from '../../bucket/tombstones.ts';
 import { QuorumController } from '../../controller/controller.ts';
 import { controllerService } from '../../controller/controller-service.ts';
 import { checkLeaderRacks } from '../../controller/leader-racks.ts';
 import { type ControllerRouter, routeController } from '../../controller/remote-controller.ts';
-import { tombstoneRecords } from '../../features/backups/restore/tombstones.ts';
 import { checkEncryptionAtLevel } from '../config/backup-encryption.ts';
 import { topicSettings, validateDynamicConfig } from '../config/dynamic-config.ts';
 import { checkTiering } from '../config/tiering-rules.ts';
@@ -140,4 +140,9 @@ function controllerSettings(broker: ClusterContext['broker']) {
       return broker.config.defaultReplicationFactor;
     },
   };
+}
+
+/** Returns the controller if this broker is the active one. */
+export function activeController({ quorum: { controller } }: Quorum): QuorumController | undefined {
+  return controller?.active ? controller : undefined;
 }

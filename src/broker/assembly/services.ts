@@ -2,22 +2,6 @@
 
 import { FlotillaError } from '../../base/errors.ts';
 import { assertAllBound } from '../../base/late.ts';
-import { surveyPartition } from '../../features/backups/restore/lost-partition/restart-survey.ts';
-import { acceptLossHandler, createBackupHandler } from '../../features/backups/rpc/backups.ts';
-import { listBackupsHandler } from '../../features/backups/rpc/catalog.ts';
-import { pinBackupHandler } from '../../features/backups/rpc/pins.ts';
-import { surveyPartitionHandler, surveyThrough } from '../../features/backups/rpc/recovery-peers.ts';
-import { restoreHandlers, restorePartitionHandler } from '../../features/backups/rpc/restores.ts';
-import { serveLinks } from '../../features/links/assembly.ts';
-import { Deliveries } from '../../features/queues/operations/deliveries.ts';
-import { QueueExpiry } from '../../features/queues/operations/expiry.ts';
-import { JobOperations } from '../../features/queues/operations/jobs.ts';
-import { ShareGroupOperations } from '../../features/queues/operations/share-groups.ts';
-import { queueAdminHandlers } from '../../features/queues/rpc/admin.ts';
-import { jobHandlers } from '../../features/queues/rpc/jobs.ts';
-import { limitHandlers } from '../../features/queues/rpc/limits.ts';
-import { workerHandlers } from '../../features/queues/rpc/workers.ts';
-import { scheduleHandlers } from '../../features/schedules/rpc.ts';
 import { MAX_INSPECTED_BYTES } from '../../record/cleaning.ts';
 import type { Logins } from '../access/logins/logins.ts';
 import { controllerIds } from '../membership/controllers.ts';
@@ -51,8 +35,8 @@ import { surveyHandlers } from '../rpc/survey.ts';
 import { transactionPeersHandler } from '../rpc/transaction-peers.ts';
 import { transactionHandlers } from '../rpc/transactions.ts';
 import type { BrokerComponents } from './components.ts';
+import type { Features } from './features.ts';
 import type { Quorum } from './quorum.ts';
-import { activeController } from './restore.ts';
 
 /** Registers the Health call. It is served before the broker has joined, so that operators can ask why it does not come up. */
 export function serveHealth({ assemblyContext, hosted, quorum, maintenance }: BrokerComponents, readiness: () => Readiness): void {
@@ -84,12 +68,11 @@ export function serveHealth({ assemblyContext, hosted, quorum, maintenance }: Br
  * Builds the client operations and registers their handlers. Called only once the broker has joined its cluster, because with old metadata
  * it would tell clients that their topics do not exist.
  */
-export function serveClients(all: BrokerComponents, logins: Logins, stopping: AbortSignal): BrokerOperations {
+export function serveClients(all: BrokerComponents, features: Features, logins: Logins, stopping: AbortSignal): void {
   const { assemblyContext, hosted, quorum, membership, security, callerChannels } = all;
   const { dynamic } = assemblyContext;
   logins.follow(assemblyContext.metadata, all.security.claims.seen);
   const { broker: context, coordinators } = hosted;
-  const queues = { broker: context, host: hosted.queues, others: hosted.others };
   const groupOptions = { context, coordinators, topic: membership.offsetsTopic };
   const groups = new GroupOperations(groupOptions);
   const { controller, local, hint } = quorum;
@@ -108,10 +91,7 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
     ...settings,
     logins,
     groups,
-    shareGroups: new ShareGroupOperations({ ...queues, controller }, coordinators),
     streamsGroups: new StreamsGroupOperations(groupOptions, new StreamsTopics(settings, stopping)),
-    deliveries: new Deliveries(queues),
-    jobs: new JobOperations(queues),
     classicGroups: new ClassicGroupOperations(groupOptions),
     heartbeatMembers: new HeartbeatMembers(groupOptions),
     disk: hosted.diskMonitor,
@@ -125,14 +105,9 @@ export function serveClients(all: BrokerComponents, logins: Logins, stopping: Ab
   };
   addHandlers(all, operations);
   serveFlows(all, operations);
-  hosted.schedules.serve();
-  const expiry = new QueueExpiry({ ...queues, coordinators, clock: hosted.clock, shareGroups: operations.shareGroups });
-  // Start this service directly, because the others have started by now. Skip it if the broker is stopping, since nothing might stop it.
-  if (!stopping.aborted) assemblyContext.parts.add('expired queues', expiry).start();
-  serveLinks(all);
+  features.serve(operations);
   assertAllBound(context.late);
   assertAllBound(assemblyContext.moduleListeners);
-  return operations;
 }
 
 function serveFlows({ assemblyContext: { options, dispatcher }, callerChannels }: BrokerComponents, operations: BrokerOperations): void {
@@ -157,17 +132,8 @@ function serveFlows({ assemblyContext: { options, dispatcher }, callerChannels }
 function addHandlers(all: BrokerComponents, operations: BrokerOperations): void {
   const { assemblyContext, hosted, quorum, maintenance, security } = all;
   const { dispatcher, host, dynamic } = assemblyContext;
-  const { broker: context, groups, shareGroups, deliveries, transactions, schemas } = operations;
+  const { broker: context, groups, transactions, schemas } = operations;
   const ofGroups = groupHandlers(context, groups);
-  const { sources, seeder } = hosted.restore;
-  const restoring = {
-    operations,
-    sources,
-    coordinators: hosted.coordinators,
-    registry: all.schemas.internalRegistry,
-    controller: () => activeController(quorum.quorum),
-  };
-  const surveying = { broker: context, host, coordinators: hosted.coordinators, sources, surveyAt: surveyThrough(hosted.others) };
   dispatcher.addStreams(
     produceHandler(context),
     fetchHandler(context),
@@ -178,22 +144,10 @@ function addHandlers(all: BrokerComponents, operations: BrokerOperations): void 
     listOffsetsHandler(context),
     ...surveyHandlers(context),
     scrubHandler(context, maintenance.scrubber, host),
-    createBackupHandler(quorum, hosted.others.callPeer),
-    pinBackupHandler(quorum, hosted.others.callPeer),
-    acceptLossHandler(quorum, hosted.others.callPeer),
-    listBackupsHandler(quorum.broker),
     describeConfigsHandler(hosted, dynamic),
-    ...adminHandlers({ ...hosted, ...quorum, host, surveyPartition: (call, request) => surveyPartition(surveying, call, request) }),
-    surveyPartitionHandler(surveying),
-    restorePartitionHandler({ ...hosted, ...quorum, ...surveying }),
+    ...adminHandlers({ ...hosted, ...quorum, host }),
     ...securityHandlers(security.context),
     ...ofGroups.unary,
-    ...workerHandlers(context, deliveries, shareGroups),
-    ...queueAdminHandlers(operations, hosted.queues),
-    ...jobHandlers(operations),
-    ...restoreHandlers(restoring, hosted.others, seeder),
-    ...scheduleHandlers(context, hosted.schedules, all.membership.offsetsTopic),
-    ...limitHandlers(context, hosted.queueLimits),
     ...transactionHandlers(context, transactions),
     ...schemaHandlers(context, schemas, all.schemas.leader),
   );
@@ -224,9 +178,12 @@ export function readinessOfComponents({ assemblyContext, hosted, quorum }: Broke
   };
 }
 
-export function observeComponents({ assemblyContext, hosted, quorum, maintenance }: BrokerComponents): Promise<ObservedComponents> {
+export function observeComponents(
+  { assemblyContext, hosted, quorum, maintenance }: BrokerComponents,
+  features: Features,
+): Promise<ObservedComponents> {
   const { host, transport, storage, metadata, options } = assemblyContext;
-  const { broker: context, others, diskMonitor: disk, coordinators, transactionCoordinators, orphans, queues } = hosted;
+  const { broker: context, others, diskMonitor: disk, coordinators, transactionCoordinators, orphans } = hosted;
   const { retention, cleaner } = maintenance;
   return observe({
     context,
@@ -240,8 +197,7 @@ export function observeComponents({ assemblyContext, hosted, quorum, maintenance
     coordinators,
     transactionCoordinators,
     orphans,
-    queues,
-    ticks: hosted.schedules.context.counts,
+    observeFeatures: features.observe,
     wal: storage.wal,
     controllerId: () => controllerIdOf(quorum),
     controllerIds: () => controllerIds(metadata.image, options.config),

@@ -225,3 +225,7 @@ function numberIn(settings: Settings, key: string): number | undefined {
 function invalid(message: string): FlotillaError {
   return new FlotillaError('INVALID_CONFIG', message);
 }
+
+/** The keys of a queue's isolation level, and of the mark that a broker stored it on a worker's behalf. */
+export const ISOLATION = 'share.isolation.level';
+export const ISOLATION_EPOCH = 'share.isolation.level.epoch';

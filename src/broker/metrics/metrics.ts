@@ -1,21 +1,19 @@
 /**
- * The table of broker metrics. Names and units follow Prometheus conventions, and every label has a limited number of values.
- * docs/reference/metrics.md is generated from the table, and src/http/metrics.ts serves it.
+ * The core's metrics. Names and units follow Prometheus conventions, and every label has a limited number of values.
+ * src/features/metrics.ts adds those of the features.
  */
 
 import { FlotillaError } from '../../base/errors.ts';
 import type { LatencyHistogram } from '../../base/latency-histogram.ts';
 import { RELEASE } from '../../base/release.ts';
-import { storeMetrics } from '../../features/backups/metrics.ts';
-import { linkMetrics } from '../../features/links/metrics.ts';
-import { queueMetrics } from '../../features/queues/metrics.ts';
 import { LIMITS } from '../operations/produce/held-time.ts';
 import { MAX_TOPICS, OTHER_TOPICS, type TopicTotals } from '../partition/topic-totals.ts';
 import { clientMetrics } from './clients.ts';
 import { findingCounts, findingTotals, MAX_FINDINGS } from './findings.ts';
 import { MAX_GROUPS } from './groups.ts';
-import type { Metric, Sample } from './metric.ts';
+import type { Metric } from './metric.ts';
 import type { Observation, ObservedComponents } from './observation.ts';
+import type { Sample } from './sample.ts';
 import { stageMetric } from './stages.ts';
 
 export type { Metric, Sample };
@@ -46,7 +44,7 @@ const outcomeOf = (code: number) => FlotillaError.fromNumber(code, '').code;
 const topicBound = `Topics beyond the first ${MAX_TOPICS} are combined as \`${OTHER_TOPICS}\`.`;
 const groupBound = `Reported for ${MAX_GROUPS} of the groups that this broker coordinates: those with members first, and then by name.`;
 
-export const metrics: readonly Metric[] = [
+export const coreMetrics: readonly Metric[] = [
   {
     name: 'flotilla_build_info',
     type: 'gauge',
@@ -502,10 +500,7 @@ export const metrics: readonly Metric[] = [
     labels: ['group'],
     read: byGroup(({ lagMs }) => lagMs && lagMs / 1000),
   },
-  ...queueMetrics,
   ...clientMetrics,
-  ...storeMetrics,
-  ...linkMetrics,
 
   {
     name: 'flotilla_transactional_ids',

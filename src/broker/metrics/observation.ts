@@ -5,11 +5,6 @@ import type { TopicId } from '../../base/ids.ts';
 import type { LatencyHistogram } from '../../base/latency-histogram.ts';
 import { withTimeout } from '../../base/timeout.ts';
 import type { FindingItem } from '../../contracts/flows.ts';
-import { type StoreReport, sumOfTiers, type TierSizes } from '../../contracts/tiers.ts';
-import { storeReport } from '../../features/backups/health.ts';
-import { type ObservedLinks, observeLinks } from '../../features/links/observation.ts';
-import type { QueueHost } from '../../features/queues/host.ts';
-import { tiersOf } from '../../features/tiers/sizes.ts';
 import type { RaftHost } from '../../raft/types.ts';
 import type { WriteAheadLog } from '../../storage/types.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
@@ -30,6 +25,7 @@ import { type HeldPartition, heldPartitions } from '../operations/transactions/h
 import type { ClientSeries } from '../telemetry/client-metrics.ts';
 import { type GroupProgress, progressOfGroups } from './groups.ts';
 import { countReplicas, type ReplicaCounts } from './replication.ts';
+import type { SamplesByMetric } from './sample.ts';
 
 /** How long a metrics request waits for the end offsets of partitions that have no local replica. */
 const ENDS_TIMEOUT_MS = 2_000;
@@ -59,9 +55,7 @@ export interface MetricSources {
   readonly retention: Retention;
   readonly cleaner: Cleaner;
   readonly coordinators: GroupCoordinators;
-  readonly queues: QueueHost;
-  /** How many records the schedules have sent and skipped. */
-  readonly ticks: Readonly<Record<'sent' | 'skipped', number>>;
+  readonly observeFeatures: () => SamplesByMetric;
   readonly transactionCoordinators: TransactionCoordinators;
   readonly orphans: Pick<Orphans, 'aborted'>;
   readonly controllerIds: () => readonly number[];
@@ -85,16 +79,9 @@ export interface ObservedComponents extends MetricSources {
   readonly held: readonly HeldPartition[];
   /** The findings (detected problems) of the whole cluster's components. Only the controller has them, from its second scrape on. */
   readonly findings: readonly FindingItem[] | undefined;
-  readonly store: ObservedStore | undefined;
   /** Kafka's clients that push their metrics to this broker. */
   readonly clients: readonly ClientSeries[];
-  readonly links: ObservedLinks | undefined;
-}
-
-/** This broker's use of the object store, as one metrics scrape sees it. */
-export interface ObservedStore extends StoreReport {
-  /** The sizes by storage tier of the partitions that this broker leads, summed by topic as in TopicTotals. */
-  readonly topics: readonly (TierSizes & { readonly topic: string })[];
+  readonly featureSamples: SamplesByMetric;
 }
 
 export async function observe(sources: MetricSources): Promise<ObservedComponents> {
@@ -130,20 +117,9 @@ export async function observe(sources: MetricSources): Promise<ObservedComponent
     transactions,
     held,
     findings,
-    store: observeStore(context),
     clients: context.clientMetrics.clients(),
-    links: observeLinks(context),
+    featureSamples: sources.observeFeatures(),
   };
-}
-
-function observeStore(context: BrokerContext): ObservedStore | undefined {
-  const report = storeReport(context, () => true);
-  if (report === undefined) return undefined;
-  const topics = [...Map.groupBy(context.partitions.all(), ({ load }) => load.totals.topic)].flatMap(([topic, partitions]) => {
-    const tiers = partitions.flatMap((partition) => tiersOf(context, partition) ?? []);
-    return tiers.length === 0 ? [] : { topic, ...sumOfTiers(tiers) };
-  });
-  return { ...report, topics };
 }
 
 async function fetchEndOffsets({ context, others }: MetricSources, topicId: TopicId): Promise<ReadonlyMap<number, number>> {

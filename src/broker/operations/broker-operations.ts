@@ -1,8 +1,5 @@
 /** Everything that a broker does for clients, shared by all protocols. */
 
-import type { Deliveries } from '../../features/queues/operations/deliveries.ts';
-import type { JobOperations } from '../../features/queues/operations/jobs.ts';
-import type { ShareGroupOperations } from '../../features/queues/operations/share-groups.ts';
 import type { CallerRoute } from '../access/brokers/on-behalf.ts';
 import type { Caller } from '../access/caller.ts';
 import type { Logins } from '../access/logins/logins.ts';
@@ -26,10 +23,7 @@ export interface BrokerOperations extends ClusterContext, SecurityContext {
   readonly dynamic: DynamicConfig;
   readonly logins: Logins;
   readonly groups: GroupOperations;
-  readonly shareGroups: ShareGroupOperations;
   readonly streamsGroups: StreamsGroupOperations;
-  readonly deliveries: Deliveries;
-  readonly jobs: JobOperations;
   readonly transactions: TransactionOperations;
   readonly schemas: SchemaOperations;
   /** Lets the code that serves a protocol, such as HTTP, call other brokers with the rights of its own caller. */

@@ -1,9 +1,10 @@
 /** The caller and the time limits of an operation. */
 
 import type { Budget } from '../../base/budget.ts';
+import type { Environment } from '../../base/environment.ts';
 import { withTimeout } from '../../base/timeout.ts';
 import type { Caller } from '../access/caller.ts';
-import type { BrokerContext } from './context.ts';
+import type { BrokerConfig } from '../config/config.ts';
 
 /** The limits of an operation, independent of its caller. */
 export interface CallOptions {
@@ -35,7 +36,7 @@ export interface CallLimits {
 }
 
 /** How long the call may take, in milliseconds. */
-export function timeoutOf({ config }: Pick<BrokerContext, 'config'>, { timeoutMs }: Pick<CallOptions, 'timeoutMs'>): number {
+export function timeoutOf({ config }: { readonly config: BrokerConfig }, { timeoutMs }: Pick<CallOptions, 'timeoutMs'>): number {
   return timeoutMs === 0 ? config.requestTimeoutMs : timeoutMs;
 }
 
@@ -44,7 +45,7 @@ export function timeoutOf({ config }: Pick<BrokerContext, 'config'>, { timeoutMs
  * @throws The errors of the work, REQUEST_TIMED_OUT, ABORTED.
  */
 export function withCallTimeout<T>(
-  broker: Pick<BrokerContext, 'config' | 'environment'>,
+  broker: { readonly config: BrokerConfig; readonly environment: Environment },
   callOptions: Pick<CallOptions, 'signal' | 'timeoutMs'>,
   what: string,
   work: (limits: CallLimits) => Promise<T>,

@@ -38,8 +38,6 @@ export interface OtherBrokers {
   groupOffsets(broker: BrokerId, limits: CallLimits): Promise<readonly GroupOffsets[]>;
   /** Describes the committed records that follow these positions in the broker's partitions. */
   recordTimes(broker: BrokerId, positions: readonly PartitionOffset[], limits: CallLimits): Promise<RecordTimes>;
-  /** The topics of the queues that the broker coordinates. */
-  queueTopics(broker: BrokerId, limits: CallLimits): Promise<readonly string[]>;
   /** That broker's own settings. */
   describeConfigs(broker: BrokerId, limits: CallLimits): Promise<readonly DescribedSetting[]>;
   /**

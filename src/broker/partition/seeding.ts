@@ -1,6 +1,6 @@
 /**
  * Seeding: the first replicas of a restored partition fill their logs from a backup before they join their Raft group
- * (../remote/restore/seeder.ts).
+ * (src/features/backups/restore/seeder.ts).
  *
  * Once the metadata shows a leader, a replica may instead open empty and get a snapshot. The majority that elected that leader has the
  * backup's records, and never votes for an empty log. A replica with older metadata fills its log from the backup anyway, which is safe

@@ -4,7 +4,6 @@ import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import { type BrokerId, topicIdToBytes } from '../../base/ids.ts';
 import { NO_TOPIC } from '../../base/internal-topics.ts';
-import type { RecoverPartition, RestartSurvey } from '../../controller/types.ts';
 import { configsFromWire, operationFromWire, optionalTopicIdFromBytes } from '../../controller/wire.ts';
 import { compileSubscription } from '../../coordinator/group/members/topic-pattern.ts';
 import {
@@ -35,7 +34,6 @@ import { LeaderHintSchema, type Error as WireError } from '../../gen/flotilla/v1
 import type { QuorumRecovery } from '../../metadata/image.ts';
 import { type CallContext, METADATA_INDEX_HEADER, type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
-import type { Call } from '../operations/call.ts';
 import { allocateProducerIds, describeCluster, listReassignments, operate, reassignPartitions } from '../operations/cluster/cluster.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { awaitMetadata, type ControllerContext, UnseenDecisionError } from '../operations/decisions.ts';
@@ -58,8 +56,6 @@ export const API_VERSION = 1;
 export interface AdminOptions extends ClusterContext, ControllerContext {
   /** This broker's replicas. */
   readonly host: ReplicaSource;
-  /** Asks all brokers what remains of a partition that has lost its replicas, before it is restarted empty. See restart-survey.ts. */
-  readonly surveyPartition: (call: Call, request: RecoverPartition) => Promise<RestartSurvey>;
 }
 
 export function adminHandlers(options: AdminOptions): [string, UnaryHandler][] {
@@ -222,7 +218,7 @@ class AdminService {
         const ownCall = callOf(call, request, forwarded);
         let operation = operationFromWire(request);
         if (operation.type === 'recoverPartition' && operation.empty !== undefined && !forwarded)
-          operation = { ...operation, empty: await this.#context.surveyPartition(ownCall, operation) };
+          operation = { ...operation, empty: await this.#context.broker.late.features.value.surveyPartition(ownCall, operation) };
         return operate(this.#context, ownCall, operation, { validateOnly });
       },
       done: ({ index }) => {

@@ -9,8 +9,6 @@ import { formatGroupName, METADATA_NAME } from '../../base/group-name.ts';
 import { METADATA_TOPIC_ID, type TopicId, topicIdToBytes } from '../../base/ids.ts';
 import { RELEASE } from '../../base/release.ts';
 import type { BalancerReport } from '../../contracts/balancer-status.ts';
-import { storeReport } from '../../features/backups/health.ts';
-import { ledMirrors, linkProblems } from '../../features/links/health.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import {
   DiskHealthSchema,
@@ -148,6 +146,7 @@ const problemKinds: Readonly<Record<ProblemKind, ReplicaTroubleKind>> = {
 /** Adds the replicas of the metadata log and of the topics that the caller may describe. */
 function addReplicas(response: HealthResponse, caller: Caller, { context, host }: HealthOptions): void {
   const { partitions, authorizer } = context;
+  const features = context.late.features.value;
   const isVisible = (of: { readonly topicId: TopicId }) =>
     of.topicId === METADATA_TOPIC_ID || authorizer.allows(caller, 'describe-topic', of);
   const hotKeys: Pick<HotKeys, 'of'> = {
@@ -156,7 +155,7 @@ function addReplicas(response: HealthResponse, caller: Caller, { context, host }
   const visible = [...partitions.all()].filter(isVisible);
   response.loads = loadedTopics(visible, hotKeys).map(topicLoadToWire);
   response.heldPartitions = heldPartitions(visible).slice(0, MAX_HELD_PARTITIONS).map(heldToWire);
-  const store = storeReport(context, (topic) => authorizer.allows(caller, 'describe-topic', topic));
+  const store = features.storeReport((topic) => authorizer.allows(caller, 'describe-topic', topic));
   response.store =
     store &&
     create(StoreReportSchema, {
@@ -164,9 +163,9 @@ function addReplicas(response: HealthResponse, caller: Caller, { context, host }
       oldStores: [...(store.oldStores ?? [])],
       problems: store.problems.map((each) => ({ ...each, named: [...each.named] })),
     });
-  response.linkProblems = linkProblems(context, ledMirrors(context), authorizer.allows(caller, 'describe-links')).map((each) =>
-    create(LinkProblemSchema, { ...each, named: [...each.named], links: [...each.links] }),
-  );
+  response.linkProblems = features
+    .linkProblems(authorizer.allows(caller, 'describe-links'))
+    .map((each) => create(LinkProblemSchema, { ...each, named: [...each.named], links: [...each.links] }));
   const topics = new Map<string, TopicReplicas>();
   const replicas = [...replicaHealth(context, host)].filter(isVisible);
   addProblems(response, replicas, context.metadata.image);

@@ -5,14 +5,6 @@ import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatGroupName } from '../../base/group-name.ts';
 import type { BrokerId } from '../../base/ids.ts';
-import { topicIdToBytes } from '../../base/ids.ts';
-import type { LimitPeer } from '../../features/queues/limits/protocol.ts';
-import type { CommandContext } from '../../features/queues/operations/commands.ts';
-import type { DeadLetterContext } from '../../features/queues/operations/dead-letter-topic.ts';
-import type { ExpiryContext } from '../../features/queues/operations/expiry.ts';
-import { remoteLimitPeer } from '../../features/queues/rpc/limits.ts';
-import { commandMethods, commandToWire, resultFromWire } from '../../features/queues/rpc/wire.ts';
-import type { TicksContext } from '../../features/schedules/operations/ticks.ts';
 import {
   Admin,
   DeleteRecordsRequestSchema,
@@ -23,15 +15,7 @@ import {
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { DescribeGroupRequestSchema, Groups, ListGroupsRequestSchema } from '../../gen/flotilla/v1/group_pb.ts';
 import { HealthRequestSchema } from '../../gen/flotilla/v1/health_pb.ts';
-import {
-  AppendDeadLettersRequestSchema,
-  ListQueuesRequestSchema,
-  QueuePeers,
-  QueueRequestSchema,
-  Queues,
-} from '../../gen/flotilla/v1/queue_pb.ts';
 import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
-import { SchedulePeers, TicksRequestSchema } from '../../gen/flotilla/v1/schedule_pb.ts';
 import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
 import type { SchemasLeader } from '../coordinators/schemas/leader.ts';
 import type { TransactionPeer } from '../coordinators/transactions/peer.ts';
@@ -72,11 +56,7 @@ export class BrokerChannels implements OtherBrokers {
   }
 
   schemasLeader(broker: BrokerId): SchemasLeader {
-    return remoteLeader(this.#channel(broker));
-  }
-
-  limitPeer(broker: BrokerId): LimitPeer {
-    return remoteLimitPeer(this.#channel(broker));
+    return remoteLeader(this.channelTo(broker));
   }
 
   close(): void {
@@ -135,12 +115,6 @@ export class BrokerChannels implements OtherBrokers {
     return this.callPeer(broker, Admin.method.recordTimes, { topics, partitions, offsets, skipAborted: true }, limits);
   };
 
-  queueTopics: OtherBrokers['queueTopics'] = async (broker, limits) => {
-    const request = create(ListQueuesRequestSchema);
-    const { groups } = await this.#forward(broker, limits, (channel, options) => channel.unary(Queues.method.listQueues, request, options));
-    return groups.flatMap(({ topics }) => topics.map(({ topic }) => topic));
-  };
-
   describeConfigs: OtherBrokers['describeConfigs'] = async (broker, limits) => {
     const { timeoutMs } = limits;
     const request = create(DescribeConfigsRequestSchema, { of: { case: 'brokerId', value: broker }, timeoutMs });
@@ -151,46 +125,15 @@ export class BrokerChannels implements OtherBrokers {
   };
 
   clockOf: PeerClocksOptions['clockOf'] = async (broker, limits) => {
-    const { clockMs } = await this.#channel(broker).unary(Admin.method.health, create(HealthRequestSchema), limits);
+    const { clockMs } = await this.channelTo(broker).unary(Admin.method.health, create(HealthRequestSchema), limits);
     return Number(clockMs);
   };
 
   settledTo: OtherBrokers['settledTo'] = async (broker, { topic, partition, replicaId }, limits) => {
     const request = create(DescribeReplicasRequestSchema, { group: formatGroupName({ topic, partition }) });
-    const { replicas } = await this.#channel(broker).unary(Admin.method.describeReplicas, request, limits);
+    const { replicas } = await this.channelTo(broker).unary(Admin.method.describeReplicas, request, limits);
     const replica = replicas.find((each) => each.replicaId === BigInt(replicaId) && each.notOpen === '' && each.quarantined === '');
     return Number(replica?.settledTo ?? 0n);
-  };
-
-  queueCommand: CommandContext['others']['queueCommand'] = async (broker, command, limits) => {
-    const request = create(QueueRequestSchema, commandToWire(command));
-    const { partitions } = await this.#forward(broker, limits, (channel, options) =>
-      channel.unary(commandMethods[command.type], request, options),
-    );
-    return partitions.map(resultFromWire);
-  };
-
-  expireQueue: ExpiryContext['others']['expireQueue'] = async (broker, { topicId, partitions, ...fields }, limits) => {
-    const request = { ...fields, topicId: topicIdToBytes(topicId), partitions: [...partitions] };
-    return (await this.callPeer(broker, QueuePeers.method.expireQueue, request, limits)).agreed;
-  };
-
-  relistQueue: ExpiryContext['others']['relistQueue'] = async (broker, request, limits) => {
-    await this.callPeer(broker, QueuePeers.method.relistQueue, request, limits);
-  };
-
-  extendQueue: ExpiryContext['others']['extendQueue'] = async (broker, { topicId, ...fields }, limits) =>
-    (await this.callPeer(broker, QueuePeers.method.extendQueue, { ...fields, topicId: topicIdToBytes(topicId) }, limits)).started;
-
-  appendDeadLetters: DeadLetterContext['others']['appendDeadLetters'] = async (broker, { topicId, partition, batch }, limits) => {
-    const request = create(AppendDeadLettersRequestSchema, { topicId: topicIdToBytes(topicId), partition, batch });
-    await this.#forward(broker, limits, (channel, options) => channel.unary(QueuePeers.method.appendDeadLetters, request, options));
-  };
-
-  takeTicks: TicksContext['others']['takeTicks'] = async (broker, { topicId, append, ...fields }, limits) => {
-    const request = create(TicksRequestSchema, { ...fields, ...append, topicId: topicIdToBytes(topicId) });
-    const method = SchedulePeers.method[append === undefined ? 'fenceTicks' : 'appendTicks'];
-    return (await this.#forward(broker, limits, (channel, options) => channel.unary(method, request, options))).isAppended;
   };
 
   /** Calls a unary method on another broker, and throws the error in its response, if there is one. */
@@ -207,7 +150,7 @@ export class BrokerChannels implements OtherBrokers {
     call: (channel: RpcChannel, options: CallOptions) => Promise<A>,
   ): Promise<A> {
     const headers = { [FORWARDED_HEADER]: String(this.#options.brokerId) };
-    const response = await call(this.#channel(broker), { ...limits, headers });
+    const response = await call(this.channelTo(broker), { ...limits, headers });
     if (response.error !== undefined) throw fromWireError(response.error);
     return response;
   }
@@ -226,7 +169,8 @@ export class BrokerChannels implements OtherBrokers {
     return link;
   }
 
-  #channel(broker: BrokerId): RpcChannel {
+  /** Returns the channel to a broker, for calls that are not forwarded ones. @throws BROKER_NOT_AVAILABLE. */
+  channelTo(broker: BrokerId): RpcChannel {
     return this.#channelAt(broker, this.#options.addressOf(broker));
   }
 

@@ -17,7 +17,9 @@ import {
   type StoreReport,
   sumOfTiers,
 } from '../../contracts/tiers.ts';
+import type { StoreProbe } from '../tiers/probe.ts';
 import { tiersOf } from '../tiers/sizes.ts';
+import type { Tiers } from '../tiers/tiers.ts';
 import { backupPartitionKey } from './backup/format.ts';
 import type { BackupStatus } from './backup/status.ts';
 import { findLostPartitions } from './restore/lost-partition/eligibility.ts';
@@ -34,27 +36,39 @@ type StoreProblemItem = readonly [kind: StoreFindingKind | typeof RESTORABLE_KIN
 /** Returns true if the caller may see the topic. */
 type IsVisible = (topic: string) => boolean;
 
+/** What one broker knows about the store. All but `broker` are undefined if it has none. */
+export interface StoreView {
+  readonly broker: BrokerContext;
+  readonly tiers?: Pick<Tiers, 'statusOf' | 'oldStoresOf'> | undefined;
+  readonly probe?: Pick<StoreProbe, 'problem'> | undefined;
+  /** The task that deletes the objects of deleted topics. `problem` says why it has failed on this controller. */
+  readonly purge?: { readonly problem: string | undefined } | undefined;
+  /** The schedule of backups. Its status is defined only on the active controller, while backups are on. */
+  readonly backups?: { status(): BackupStatus | undefined } | undefined;
+}
+
 /** Reports this broker's use of the object store, and any problems. Returns undefined if the broker has no store and needs none. */
-export function storeReport(broker: BrokerContext, isVisible: IsVisible): StoreReport | undefined {
+export function storeReport(view: StoreView, isVisible: IsVisible): StoreReport | undefined {
+  const { broker, tiers } = view;
   const { url, backupIntervalMs } = broker.config.remote;
   const partitions = [...broker.partitions.all()].filter(({ topic }) => isVisible(topic));
-  const backup = broker.late.backups.value?.status();
+  const backup = view.backups?.status();
   const verified = backup?.verification;
   const problems = summarizeProblems([
-    ...(url === undefined ? needsOfStore(broker.config, partitions) : storeProblems(broker, partitions)),
+    ...(url === undefined ? needsOfStore(broker.config, partitions) : storeProblems(view, partitions)),
     ...(backup === undefined ? [] : backupProblems(broker, backup, isVisible)),
     ...restorablePartitions(broker, backup, isVisible),
   ]);
   if (url === undefined && problems.length === 0) return undefined;
   return {
     url,
-    ...sumOfTiers(partitions.flatMap((partition) => tiersOf(broker, partition) ?? [])),
+    ...sumOfTiers(partitions.flatMap((partition) => tiersOf(tiers, partition) ?? [])),
     localBytes: partitions.reduce((sum, { log }) => sum + log.sizeBytes, 0),
     backupIntervalMs,
     backupAgeMs: backup?.newest && Math.max(0, Math.round(broker.environment.wallMs() - backup.newest.timeMs)),
     backupVerifiedAgeMs: verified?.problemCount === 0 ? Math.max(0, Math.round(broker.environment.wallMs() - verified.atMs)) : undefined,
     oldStores: mergeOldStores([
-      ...[...broker.partitions.all()].flatMap((partition) => broker.late.tiers.value?.oldStoresOf(partition) ?? []),
+      ...[...broker.partitions.all()].flatMap((partition) => tiers?.oldStoresOf(partition) ?? []),
       ...oldStoresOfBackup(broker, backup),
     ]),
     problems,
@@ -88,16 +102,15 @@ function* needsOfStore({ nodeId, remote }: BrokerConfig, partitions: readonly Pa
   else if (remote.backupIntervalMs > 0) yield because('backups are on');
 }
 
-function* storeProblems(broker: BrokerContext, partitions: readonly Partition[]): Generator<StoreProblemItem> {
-  const { config, late } = broker;
-  const self = `broker ${config.nodeId}`;
-  const problem = late.storeProbe.value?.problem ?? broker.remote?.reader.problem ?? late.topicPurge.value?.problem;
+function* storeProblems({ broker, tiers, probe, purge }: StoreView, partitions: readonly Partition[]): Generator<StoreProblemItem> {
+  const self = `broker ${broker.config.nodeId}`;
+  const problem = probe?.problem ?? broker.remote?.reader.problem ?? purge?.problem;
   if (problem !== undefined) yield ['store-unusable', () => `${self}: ${problem}`];
   const causes = new Set<string>();
   for (const partition of partitions) {
     const name = formatGroupName(partition);
-    const failure = late.tiers.value?.statusOf(partition)?.failure;
-    const { pendingBytes = 0, behindMs = 0 } = tiersOf(broker, partition) ?? {};
+    const failure = tiers?.statusOf(partition)?.failure;
+    const { pendingBytes = 0, behindMs = 0 } = tiersOf(tiers, partition) ?? {};
     if (failure !== undefined) {
       const cause = causes.has(failure) ? '' : `: ${failure}`;
       causes.add(failure);

@@ -1,52 +1,66 @@
-/** The metrics of tiered storage and backups: part of the table in metrics.ts. A broker that has no store and needs none reports none. */
+/** The metrics of tiered storage and backups. A broker that has no store and needs none reports none. */
 
-import type { Metric, Sample } from '../../broker/metrics/metric.ts';
-import type { ObservedStore } from '../../broker/metrics/observation.ts';
+import type { Metric } from '../../broker/metrics/metric.ts';
+import type { Sample } from '../../broker/metrics/sample.ts';
 import type { RemoteStorage } from '../../broker/operations/remote-storage.ts';
-import { STORE_FINDING_KINDS } from '../../contracts/tiers.ts';
+import { STORE_FINDING_KINDS, type StoreReport, sumOfTiers, type TierSizes } from '../../contracts/tiers.ts';
+import { tiersOf } from '../tiers/sizes.ts';
+import { type StoreView, storeReport } from './health.ts';
 
-function ofStore(read: (store: ObservedStore) => readonly Sample[]): Metric['read'] {
-  return ({ components }) => (components?.store === undefined ? [] : read(components.store));
+/** This broker's use of the object store, as one metrics scrape sees it. */
+interface ObservedStore extends StoreReport {
+  /** The sizes by storage tier of the partitions that this broker leads, summed by topic as in TopicTotals. */
+  readonly topics: readonly (TierSizes & { readonly topic: string })[];
+  readonly remote: RemoteStorage | undefined;
 }
 
-function ofRemote(read: (remote: RemoteStorage) => readonly Sample[]): Metric['read'] {
-  return ({ components }) => (components?.context.remote === undefined ? [] : read(components.context.remote));
+export function observeStore(view: StoreView): ObservedStore | undefined {
+  const report = storeReport(view, () => true);
+  if (report === undefined) return undefined;
+  const topics = [...Map.groupBy(view.broker.partitions.all(), ({ load }) => load.totals.topic)].flatMap(([topic, partitions]) => {
+    const sizes = partitions.flatMap((partition) => tiersOf(view.tiers, partition) ?? []);
+    return sizes.length === 0 ? [] : { topic, ...sumOfTiers(sizes) };
+  });
+  return { ...report, topics, remote: view.broker.remote };
+}
+
+function ofRemote(read: (remote: RemoteStorage) => readonly Sample[]): Metric<ObservedStore>['read'] {
+  return ({ remote }) => (remote === undefined ? [] : read(remote));
 }
 
 const one = (value: number) => [{ labels: {}, value }];
 const byRequest = (counts: Readonly<Record<string, number>>) =>
   Object.entries(counts).map(([request, value]) => ({ labels: { request }, value }));
 
-export const storeMetrics: readonly Metric[] = [
+export const storeMetrics: readonly Metric<ObservedStore>[] = [
   {
     name: 'flotilla_remote_size_bytes',
     type: 'gauge',
     help: 'Bytes of records in the store, for the partitions that this broker leads. flotilla_log_size_bytes has those on disk.',
     labels: ['topic'],
-    read: ofStore(({ topics }) => topics.map(({ topic, remoteBytes }) => ({ labels: { topic }, value: remoteBytes }))),
+    read: ({ topics }) => topics.map(({ topic, remoteBytes }) => ({ labels: { topic }, value: remoteBytes })),
   },
   {
     name: 'flotilla_remote_pending_bytes',
     type: 'gauge',
     help: 'About how many bytes are not uploaded yet, for the partitions that this broker leads.',
     labels: ['topic'],
-    read: ofStore(({ topics }) => topics.map(({ topic, pendingBytes }) => ({ labels: { topic }, value: pendingBytes }))),
+    read: ({ topics }) => topics.map(({ topic, pendingBytes }) => ({ labels: { topic }, value: pendingBytes })),
   },
   {
     name: 'flotilla_remote_behind_seconds',
     type: 'gauge',
     help: 'About how long the slowest upload is overdue. It is 0 while records only wait for their object to fill.',
     labels: [],
-    read: ofStore(({ behindMs }) => one(behindMs / 1000)),
+    read: ({ behindMs }) => one(behindMs / 1000),
   },
   {
     name: 'flotilla_remote_problems',
     type: 'gauge',
     help: 'Problems with the store and with backups, by the kind of their finding in `flotilla cluster health`.',
     labels: ['kind'],
-    read: ofStore(({ problems }) =>
+    read: ({ problems }) =>
       STORE_FINDING_KINDS.map((kind) => ({ labels: { kind }, value: problems.find((each) => each.kind === kind)?.count ?? 0 })),
-    ),
   },
   {
     name: 'flotilla_remote_requests_total',
@@ -88,13 +102,13 @@ export const storeMetrics: readonly Metric[] = [
     type: 'gauge',
     help: 'Age of the newest backup. Only the controller reports it, once it knows of a backup.',
     labels: [],
-    read: ofStore(({ backupAgeMs }) => (backupAgeMs === undefined ? [] : one(backupAgeMs / 1000))),
+    read: ({ backupAgeMs }) => (backupAgeMs === undefined ? [] : one(backupAgeMs / 1000)),
   },
   {
     name: 'flotilla_backup_verified_age_seconds',
     type: 'gauge',
     help: 'Time since the controller found all objects of its newest backup in the store. Absent while the backup is not whole.',
     labels: [],
-    read: ofStore(({ backupVerifiedAgeMs: ageMs }) => (ageMs === undefined ? [] : one(ageMs / 1000))),
+    read: ({ backupVerifiedAgeMs: ageMs }) => (ageMs === undefined ? [] : one(ageMs / 1000)),
   },
 ];

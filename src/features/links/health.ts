@@ -7,7 +7,7 @@ import type { LinkFindingKind, LinkProblem } from '../../contracts/link-health.t
 import type { LinkFinding, MirrorPartition } from '../../contracts/links.ts';
 import { lagOfMirrors } from '../../contracts/mirror-lag.ts';
 import type { LinkImage } from '../../metadata/links.ts';
-import type { LedMirror } from './mirrors/host.ts';
+import type { LedMirror, MirrorHost } from './mirrors/host.ts';
 
 const MAX_NAMED = 10;
 /**
@@ -16,8 +16,12 @@ const MAX_NAMED = 10;
  */
 const NEW_LEADER_MS = 3_000;
 
-/** The part of the broker's context that health reports about links need. */
-type LinkContextView = Pick<BrokerContext, 'metadata' | 'late'>;
+/** What one broker knows about the links. */
+export interface LinksView extends Pick<BrokerContext, 'metadata'> {
+  readonly mirrors: Pick<MirrorHost, 'led' | 'context'>;
+  /** Returns each link's errors. It has none unless this broker is the active controller. */
+  errors(): ReadonlyMap<string, readonly LinkFinding[]> | undefined;
+}
 
 /** One problem of a link or of a mirror partition. `describe` builds its text only when that is needed. */
 interface LinkProblemItem {
@@ -28,19 +32,19 @@ interface LinkProblemItem {
 }
 
 /** Returns the mirrors that this broker leads, without the promoted partitions whose link was deleted. */
-export function ledMirrors({ metadata, late }: LinkContextView): LedMirror[] {
+export function ledMirrors({ metadata, mirrors }: LinksView): LedMirror[] {
   const { links } = metadata.image;
-  return links === undefined ? [] : [...late.mirrors.value.led()].filter(({ link }) => links.has(link));
+  return links === undefined ? [] : [...mirrors.led()].filter(({ link }) => links.has(link));
 }
 
 /**
  * Summarizes the problems of links and mirrors by kind. Names and reasons may quote a source, so `showsNames` must be set only for a caller
  * who may describe links.
  */
-export function linkProblems(broker: LinkContextView, led: readonly LedMirror[], showsNames: boolean): LinkProblem[] {
-  const { links } = broker.metadata.image;
+export function linkProblems(view: LinksView, led: readonly LedMirror[], showsNames: boolean): LinkProblem[] {
+  const { links } = view.metadata.image;
   if (links === undefined) return [];
-  const errors = broker.late.links.valueIfBound?.errors();
+  const errors = view.errors();
   const problems = [
     ...led.flatMap((mirror) => [...mirrorProblems(mirror, links.get(mirror.link) as LinkImage)]),
     ...[...links.values()].flatMap((link) => [...problemsOfLink(link, errors?.get(link.name) ?? [])]),

@@ -1,12 +1,13 @@
-/** The metrics of links: part of the table in metrics.ts. A cluster without links reports none. */
+/** The metrics of links. A cluster without links reports none. */
 
-import type { Metric, Sample } from '../../broker/metrics/metric.ts';
+import type { Metric } from '../../broker/metrics/metric.ts';
+import type { Sample } from '../../broker/metrics/sample.ts';
 import { LINK_FINDING_KINDS } from '../../contracts/link-health.ts';
 import { mirrorPartitionStates } from '../../contracts/links.ts';
-import type { ObservedLink } from './observation.ts';
+import type { ObservedLink, ObservedLinks } from './observation.ts';
 
-function ofEach(read: (link: ObservedLink) => readonly Sample[]): Metric['read'] {
-  return ({ components }) => components?.links?.links.flatMap(read) ?? [];
+function ofEach(read: (link: ObservedLink) => readonly Sample[]): Metric<ObservedLinks>['read'] {
+  return ({ links }) => links.flatMap(read);
 }
 
 /** Returns one sample, or none if the value is unknown. */
@@ -14,7 +15,7 @@ function sample(labels: Sample['labels'], value: number | undefined): Sample[] {
   return value === undefined ? [] : [{ labels, value }];
 }
 
-export const linkMetrics: readonly Metric[] = [
+export const linkMetrics: readonly Metric<ObservedLinks>[] = [
   {
     name: 'flotilla_mirror_lag_records',
     type: 'gauge',
@@ -66,9 +67,6 @@ export const linkMetrics: readonly Metric[] = [
     type: 'gauge',
     help: 'Problems of links and mirrors, by the kind of their finding in `flotilla cluster health`. Every broker counts the paused links.',
     labels: ['kind'],
-    read: ({ components }) => {
-      const problems = components?.links?.problems;
-      return LINK_FINDING_KINDS.flatMap((kind) => sample({ kind }, problems && (problems.find((each) => each.kind === kind)?.count ?? 0)));
-    },
+    read: ({ problems }) => LINK_FINDING_KINDS.flatMap((kind) => sample({ kind }, problems.find((each) => each.kind === kind)?.count ?? 0)),
   },
 ];

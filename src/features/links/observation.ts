@@ -1,9 +1,8 @@
 /** Gathers the state of the cluster links on this broker for one metrics scrape. */
 
-import type { BrokerContext } from '../../broker/operations/context.ts';
 import type { LinkProblem } from '../../contracts/link-health.ts';
 import { lagOfMirrors, type MirrorLag } from '../../contracts/mirror-lag.ts';
-import { ledMirrors, linkProblems } from './health.ts';
+import { type LinksView, ledMirrors, linkProblems } from './health.ts';
 import type { LedMirror } from './mirrors/host.ts';
 
 /** The state of one cluster link at a metrics scrape. `led` has its mirror partitions that this broker leads. */
@@ -23,12 +22,12 @@ export interface ObservedLinks {
   readonly problems: readonly LinkProblem[];
 }
 
-export function observeLinks(context: BrokerContext): ObservedLinks | undefined {
-  const names = context.metadata.image.links?.keys();
+export function observeLinks(view: LinksView): ObservedLinks | undefined {
+  const names = view.metadata.image.links?.keys();
   if (names === undefined) return undefined;
-  const all = ledMirrors(context);
+  const all = ledMirrors(view);
   const byLink = Map.groupBy(all, ({ link }) => link);
-  const errors = context.late.links.valueIfBound?.errors();
+  const errors = view.errors();
   const links = Array.from(names, (link) => {
     const led = byLink.get(link) ?? [];
     const byTopic = Map.groupBy(led, ({ partition }) => partition.load.totals.topic);
@@ -37,9 +36,9 @@ export function observeLinks(context: BrokerContext): ObservedLinks | undefined 
       link,
       led,
       lags,
-      copiedBytes: context.late.mirrors.value.context.copiedBytes.get(link) ?? 0,
+      copiedBytes: view.mirrors.context.copiedBytes.get(link) ?? 0,
       errors: errors?.get(link)?.length,
     };
   });
-  return { links, problems: linkProblems(context, all, false) };
+  return { links, problems: linkProblems(view, all, false) };
 }

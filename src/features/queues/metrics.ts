@@ -1,7 +1,8 @@
-/** The metrics of the queues and schedules that this broker leads. */
+/** The metrics of the queues that this broker leads. */
 
 import { MAX_GROUPS } from '../../broker/metrics/groups.ts';
 import type { Metric } from '../../broker/metrics/metric.ts';
+import type { QueueHost } from './host.ts';
 import type { Queue } from './queue.ts';
 
 interface QueueRecords {
@@ -50,14 +51,14 @@ function recordsOfQueues(queues: Iterable<Queue>): QueueRecords[] {
   });
 }
 
-export const queueMetrics: readonly Metric[] = [
+export const queueMetrics: readonly Metric<QueueHost>[] = [
   {
     name: 'flotilla_queue_records',
     type: 'gauge',
     help: `Records of a queue in the partitions that this broker leads, by state: \`waiting\`, \`delayed\`, \`in_work\` or \`dead\`. A delayed record counts as waiting until a worker's request has passed it. Reported for up to ${MAX_LIVE_QUEUES} queues with workers. If those are fewer than ${MAX_GROUPS}, the most recently used others fill up to that number.`,
     labels: ['topic', 'group', 'state'],
-    read: ({ components }) =>
-      recordsOfQueues(components?.queues.queues() ?? []).flatMap(({ topic, group, counts }) =>
+    read: (host) =>
+      recordsOfQueues(host.queues()).flatMap(({ topic, group, counts }) =>
         Object.entries(counts).map(([state, value]) => ({ labels: { topic, group, state }, value })),
       ),
   },
@@ -66,14 +67,6 @@ export const queueMetrics: readonly Metric[] = [
     type: 'counter',
     help: 'What happened to records in the queues that this broker leads: `delivered`, `accepted`, `released` (for a retry), `timed_out` (a lock expired), `died`, `duplicate` (of a job with its id) or `cancelled`.',
     labels: ['event'],
-    read: ({ components }) =>
-      Object.entries(components?.queues.context.counts ?? {}).map(([event, value]) => ({ labels: { event }, value })),
-  },
-  {
-    name: 'flotilla_schedule_ticks_total',
-    type: 'counter',
-    help: 'Ticks of the schedules that this broker runs: `sent`, or `skipped` because they were missed.',
-    labels: ['outcome'],
-    read: ({ components }) => Object.entries(components?.ticks ?? {}).map(([outcome, value]) => ({ labels: { outcome }, value })),
+    read: (host) => Object.entries(host.context.counts).map(([event, value]) => ({ labels: { event }, value })),
   },
 ];

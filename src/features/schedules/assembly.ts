@@ -1,11 +1,31 @@
 /** Assembles the schedules of the topics whose partition 0 this broker leads. */
+
 import type { DecisionHold } from '../../base/decision-hold.ts';
+import type { BrokerComponents } from '../../broker/assembly/components.ts';
 import { failureOf } from '../../broker/operations/failures.ts';
 import { ScheduleHost } from './host.ts';
 import { checkRecord, ownerProblem } from './operations/checks.ts';
 import { callLeader, leaderEpochOf, type TicksContext } from './operations/ticks.ts';
+import { scheduleHandlers, tickPeersOf } from './rpc.ts';
 
-export function assembleSchedules(cluster: TicksContext, decisionHold: DecisionHold): ScheduleHost {
+export interface SchedulesFeature {
+  readonly host: ScheduleHost;
+  serve(): void;
+}
+
+export function assembleSchedules({ assemblyContext, hosted, membership }: BrokerComponents): SchedulesFeature {
+  const { broker, others } = hosted;
+  const host = createHost({ broker, others: tickPeersOf(others) }, assemblyContext.decisionHold);
+  return {
+    host,
+    serve() {
+      assemblyContext.dispatcher.addUnary(...scheduleHandlers(broker, host, membership.offsetsTopic));
+      host.serve();
+    },
+  };
+}
+
+function createHost(cluster: TicksContext, decisionHold: DecisionHold): ScheduleHost {
   const { broker } = cluster;
   return new ScheduleHost({
     environment: broker.environment,

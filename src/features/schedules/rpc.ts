@@ -1,16 +1,19 @@
 /** The gRPC services for schedules: Schedules for clients, and SchedulePeers between brokers. */
+
 import { copyOf } from '../../base/bytes.ts';
-import { topicIdFromBytes } from '../../base/ids.ts';
+import { topicIdFromBytes, topicIdToBytes } from '../../base/ids.ts';
 import type { OffsetsTopic } from '../../broker/coordinators/groups/offsets-topic.ts';
 import { withCallTimeout } from '../../broker/operations/call.ts';
 import type { BrokerContext } from '../../broker/operations/context.ts';
 import { awaitMetadata } from '../../broker/operations/decisions.ts';
 import { operationHandler } from '../../broker/rpc/operation-handler.ts';
+import type { BrokerChannels } from '../../broker/rpc/other-brokers.ts';
 import { SchedulePeers, type ScheduleRecord, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
 import type { TickRecord } from '../../queue/schedules/changes.ts';
 import { METADATA_INDEX_HEADER, type UnaryHandler } from '../../rpc/types.ts';
 import type { ScheduleHost } from './host.ts';
 import { ScheduleOperations } from './operations/schedules.ts';
+import type { TicksContext } from './operations/ticks.ts';
 import { takeTicks } from './operations/ticks.ts';
 
 export function scheduleHandlers(broker: BrokerContext, host: ScheduleHost, offsetsTopic: OffsetsTopic): [string, UnaryHandler][] {
@@ -62,4 +65,15 @@ function recordFromWire(record: ScheduleRecord | undefined): TickRecord {
 function recordToWire(record: TickRecord) {
   const headers = record.headers.map(({ key, value }) => ({ key, value: value ?? undefined }));
   return { key: record.key ?? undefined, value: record.value ?? undefined, headers };
+}
+
+/** Returns the calling side of SchedulePeers. */
+export function tickPeersOf({ callPeer }: Pick<BrokerChannels, 'callPeer'>): TicksContext['others'] {
+  return {
+    async takeTicks(broker, { topicId, append, ...fields }, limits) {
+      const method = SchedulePeers.method[append === undefined ? 'fenceTicks' : 'appendTicks'];
+      const { isAppended } = await callPeer(broker, method, { ...fields, ...append, topicId: topicIdToBytes(topicId) }, limits);
+      return isAppended;
+    },
+  };
 }

@@ -1,13 +1,13 @@
 /** Describes how much of a partition is on disk and in the object store, as its leader knows it without a request to the store. */
 
-import type { BrokerContext } from '../../broker/operations/context.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
 import type { PartitionTiers } from '../../contracts/tiers.ts';
+import type { Tiers } from './tiers.ts';
 
 /** Describes a partition's tiers. Returns undefined if this broker does not lead it, or if it does not use the store. */
-export function tiersOf(broker: Pick<BrokerContext, 'late'>, partition: Partition): PartitionTiers | undefined {
+export function tiersOf(tiers: Pick<Tiers, 'statusOf'> | undefined, partition: Partition): PartitionTiers | undefined {
   const { log, tiered, load, isLeader } = partition;
-  const status = broker.late.tiers.value?.statusOf(partition);
+  const status = tiers?.statusOf(partition);
   if (!isLeader || (status === undefined && log.remote === undefined)) return undefined;
   const { pendingBytes = 0, behindMs = 0 } = status ?? {};
   const { producedBytes } = load.rates();

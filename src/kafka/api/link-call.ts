@@ -21,7 +21,7 @@ export const linkCall = defineApi({
   response: struct({ throttleTimeMs: from(0, int32), errorCode: int16, errorMessage: nullable(string), answer: bytes }),
   handle: async (request, call) => ({
     ...outcomeOf(undefined),
-    answer: await answerSourceCall(call.operations.broker, call, request.call),
+    answer: await answerSourceCall(call.operations.linkSource, call, request.call),
   }),
   refuse: ({ errorCode, errorMessage }) => ({ errorCode, errorMessage, answer: new Uint8Array() }),
 });

@@ -2,10 +2,11 @@
  * Share sessions (KIP-932): the partitions that a member fetches from this broker. A session ends with its connection, and its records are
  * then released.
  */
+
 import { onAbort } from '../../base/abort.ts';
 import { byIdentity } from '../../base/cache.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../../features/operations.ts';
 import { MAX_HOLDER_LENGTH, type Outcome, type Queue, type QueuePartition } from '../../features/queues/operations/deliveries.ts';
 import type { KafkaCall } from '../api.ts';
 import type { SessionSlots } from '../fetch-session.ts';
@@ -102,7 +103,7 @@ export class ShareSession {
  * Returns all share sessions of a broker. They are kept per broker and not per connection, because a member's requests may arrive on a new
  * connection.
  */
-const sessionsOf = byIdentity((_: BrokerOperations) => new Map<string, ShareSession>());
+const sessionsOf = byIdentity((_: ServedOperations) => new Map<string, ShareSession>());
 
 /**
  * Returns the group id and the member id of a request.

@@ -7,7 +7,7 @@
  *       16 bytes  GCM's tag, which also covers the context as UTF-8
  *
  * The block's own key is HMAC-SHA256(key, 'flotilla block key' + salt), and its nonce is 12 zeros. With random nonces, one key would be
- * safe for only 2^32 blocks. The format's version is that of the block (broker/remote/blocks.ts).
+ * safe for only 2^32 blocks. The format's version is that of the block (src/bucket/blocks.ts).
  */
 import { createCipheriv, createDecipheriv, createHmac, randomBytes } from 'node:crypto';
 import { must } from '../../base/assert.ts';

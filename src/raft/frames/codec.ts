@@ -26,7 +26,7 @@
  *  40  u64  to (replica id)
  *
  *   append             u64 prevIndex, u64 commit, u32 prevTerm, u32 number of entries, then the entries. Each is byte for byte
- *                      as in the write-ahead log (raft/core/entry.ts): a 48-byte header and the payload.
+ *                      as in the write-ahead log (src/entry/entry.ts): a 48-byte header and the payload.
  *   appendResponse     u64 matchIndex, u64 rejectedIndex, u64 hintIndex, u32 hintTerm, u32 probation
  *   vote               u64 lastIndex, u32 lastTerm, u32 reserved
  *   voteResponse       u64 lastIndex, u32 lastTerm, u32 reserved

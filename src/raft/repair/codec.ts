@@ -14,7 +14,7 @@
  *  48  u64  id of the request
  *  56  u64  first index
  *  64  u64  in want: last index
- *  72  in give: the entries as stored in the log (core/entry.ts)
+ *  72  in give: the entries as stored in the log (src/entry/entry.ts)
  *
  * Decoded entries are views into the frame.
  */

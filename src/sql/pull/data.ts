@@ -29,7 +29,7 @@ export interface TableRange {
 export interface StoredRow {
   /**
    * The row's key: the value of its one key column, or an array for several, together with the window if there is one. See
-   * `topology/keys.ts`.
+   * `src/sql/execution/keys.ts`.
    */
   readonly key: Key;
   /** The source's own columns, with the key columns first. It has no pseudo columns and no window bounds. */

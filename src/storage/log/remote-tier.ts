@@ -4,7 +4,7 @@
  *    0  u8   version 1
  *    1  u64  localStartOffset
  *    9  u64  endOffset
- *   17  the manifest (broker/remote/manifest.ts), which storage only keeps
+ *   17  the manifest (src/bucket/manifest.ts), which storage only keeps
  */
 import { assert } from '../../base/assert.ts';
 import { readUint64, writeInt64 } from '../../base/big-endian.ts';

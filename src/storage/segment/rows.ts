@@ -2,7 +2,7 @@
  * The `.entries` file of a segment. It has one row of 72 bytes per entry, so entry i of the segment is at i * 72. A row identifies its
  * entry, and the file that holds the payload, even if the payload is damaged. Big-endian:
  *
- *    0  the entry's own 48-byte header (raft/core/entry.ts), with its checksum
+ *    0  the entry's own 48-byte header (src/entry/entry.ts), with its checksum
  *   48  u64  maxTimestamp     milliseconds: the maximum over this entry and all before it in the segment, so the last row has the
  *                             segment's maximum. 2^64 - 1: none
  *   56  u16  version          4, or 5 for a sparse row in a cleaned segment

@@ -3,8 +3,10 @@ import { concat } from '../../base/bytes.ts';
 import { type Logger, silentLogger } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerOptions } from '../../broker/assembly/options.ts';
-import { type Broker, type ServedTransport, startBroker } from '../../broker/broker.ts';
+import type { Broker, ServedTransport } from '../../broker/broker.ts';
 import { type BrokerConfig, loadConfig } from '../../broker/config/config.ts';
+import type { WholeBrokerOptions } from '../../features/broker.ts';
+import { startBroker } from '../../features/broker.ts';
 import { brokerCompressions } from '../../platform/compression/reused/codecs.ts';
 import { builtInCrc32 as crc32 } from '../../platform/crc32.ts';
 import { crc32c } from '../../platform/crc32c.ts';
@@ -66,7 +68,7 @@ export interface SimClusterOptions {
   /** A prefix for the host name of each broker's machine. */
   readonly hostPrefix?: string | undefined;
   /** Returns the function with which a broker's process connects to the source clusters of its links. */
-  readonly sourcesOf?: (process: SimProcess) => BrokerOptions['openSource'];
+  readonly sourcesOf?: (process: SimProcess) => WholeBrokerOptions['openSource'];
 }
 
 /** One process of a simulated broker. */

@@ -1,6 +1,6 @@
 import type { DirectoryId } from '../../base/ids.ts';
 import type { Broker } from '../../broker/broker.ts';
-import type { BrokerOperations } from '../../broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../../features/operations.ts';
 import { MemoryStateStore } from '../../storage/memory-state-store.ts';
 import { SimDisk } from './disk.ts';
 import type { SeededRandom } from './random.ts';
@@ -45,7 +45,7 @@ export class SimMachine {
   environment: VirtualEnvironment | undefined;
   broker: Broker | undefined;
   /** The operations that the broker serves to clients that do not use gRPC. */
-  operations: Promise<BrokerOperations> | undefined;
+  operations: Promise<ServedOperations> | undefined;
   /** The entries of `controller.quorum.voters` that this machine's process was started with. */
   voters: readonly string[] = [];
   /** When the process started. */

@@ -1,11 +1,12 @@
 /** Simulated brokers with an authorizer. Bob is a super user, and Alice has the rights that a test gives her. */
+
 import { create, type DescMethod, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
 import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
-import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
 import { createAcls, deleteAcls } from '../../../src/broker/operations/security/acls.ts';
 import { createTopic } from '../../../src/broker/operations/topics/topics.ts';
 import { partitionKey } from '../../../src/coordinator/group/state/partition-key.ts';
+import type { ServedOperations } from '../../../src/features/operations.ts';
 import { saslAuthenticate } from '../../../src/kafka/api/sasl-authenticate.ts';
 import { saslHandshake } from '../../../src/kafka/api/sasl-handshake.ts';
 import { applyRecords } from '../../../src/metadata/apply.ts';
@@ -60,14 +61,14 @@ export function textOfResponse(answer: unknown): string {
 
 export class GuardedCluster extends ClosedCluster {
   /** The operations of broker 1. */
-  served!: BrokerOperations;
+  served!: ServedOperations;
   /** Alice's connection to broker 1. */
   kafka!: KafkaCaller;
   #channel!: RpcChannel;
 
   static async open(brokers = 1, settings: Settings = {}): Promise<GuardedCluster> {
     const guarded = await new GuardedCluster(brokers, () => ({ ...GUARDED, ...settings })).start();
-    guarded.served = await guarded.settle(guarded.cluster.machine(1).operations as Promise<BrokerOperations>);
+    guarded.served = await guarded.settle(guarded.cluster.machine(1).operations as Promise<ServedOperations>);
     guarded.kafka = await guarded.logIn();
     guarded.#channel = guarded.channel(1);
     return guarded;

@@ -1,9 +1,10 @@
 /** Tests that a rule means the same to whoever adds it, checks it and enforces it, and that the last administrator stays one. */
+
 import { expect, onTestFinished, test } from 'vitest';
-import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import { createAcls, deleteAcls } from '../../../src/broker/operations/security/acls.ts';
 import { alterUsers, type UserChange } from '../../../src/broker/operations/security/users.ts';
 import { createTopic } from '../../../src/broker/operations/topics/topics.ts';
+import type { ServedOperations } from '../../../src/features/operations.ts';
 import { applyRecords } from '../../../src/metadata/apply.ts';
 import type { MetadataStore } from '../../../src/metadata/view.ts';
 import { CLOSED, ClosedCluster, SECRET, type Settings } from './closed-cluster.ts';
@@ -89,7 +90,7 @@ async function withStoredUsers(settings: Settings) {
     ...settings,
   });
   await closed.ready(1);
-  const served = await closed.settle(closed.cluster.machine(1).operations as Promise<BrokerOperations>);
+  const served = await closed.settle(closed.cluster.machine(1).operations as Promise<ServedOperations>);
   const outcome = (change: Promise<unknown>) =>
     closed.settle(
       change.then(

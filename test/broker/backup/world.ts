@@ -96,7 +96,7 @@ export class BackupWorld implements AsyncDisposable {
   /** The active controller, and what it says. */
   async status(): Promise<(BackupStatus & { readonly brokerId: number }) | undefined> {
     for (const { id, isUp } of this.sim.cluster.machines) {
-      const status = isUp ? (await this.broker(id)).late.backups.value?.status() : undefined;
+      const status = isUp ? (await must(this.sim.cluster.machine(id).operations, 'a running broker')).store.backups?.status() : undefined;
       if (status !== undefined) return { ...status, brokerId: id };
     }
     return undefined;

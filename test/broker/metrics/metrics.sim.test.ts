@@ -3,8 +3,9 @@
  * within their limits.
  */
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { type Metric, metrics } from '../../../src/broker/metrics/metrics.ts';
+import type { Metric } from '../../../src/broker/metrics/metrics.ts';
 import { MAX_TOPICS, OTHER_TOPICS, TotalsByTopic } from '../../../src/broker/partition/topic-totals.ts';
+import { metrics } from '../../../src/features/metrics.ts';
 import { SimWorld } from '../sim-world.ts';
 
 let world: SimWorld;

@@ -1,12 +1,13 @@
 /** Tests what clients can and cannot do to the topics that hold the cluster's own state. */
+
 import { create } from '@bufbuild/protobuf';
 import { expect, test } from 'vitest';
 import type { TopicId } from '../../../src/base/ids.ts';
-import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import { operate } from '../../../src/broker/operations/cluster/cluster.ts';
 import { alterResources, replaceResources } from '../../../src/broker/operations/configs/config-resources.ts';
 import { autoCreateTopics } from '../../../src/broker/operations/topics/auto-create.ts';
 import { createPartitions, createTopics } from '../../../src/broker/operations/topics/create-topics.ts';
+import type { ServedOperations } from '../../../src/features/operations.ts';
 import { Admin, DeleteTopicRequestSchema } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { hostOf } from '../../../src/testing/world/cluster.ts';
 import { anonymousCall, recordSchema, requestRegistry } from '../schemas/registry-requests.ts';
@@ -21,7 +22,7 @@ const SMALL = { 'offsets.topic.num.partitions': 1, 'transaction.state.log.num.pa
 async function start(settings = {}, brokers = 1) {
   const world = await SimWorld.start({ brokers, settings: { ...SMALL, ...settings } });
   const { admin } = world.client;
-  const served = () => world.settle(world.cluster.machine(1).operations as Promise<BrokerOperations>);
+  const served = () => world.settle(world.cluster.machine(1).operations as Promise<ServedOperations>);
   const ask = (method: string, url: string, body?: object) => world.settle(requestRegistry(world.cluster, 1, method, url, body));
   const register = async (name: string, subject = name) => (await ask('POST', `/subjects/${subject}/versions`, recordSchema(name))).body.id;
   const protect = async (isOn: boolean) => {

@@ -1,8 +1,8 @@
 /** What health, metrics and a topic's description say about the store, with three production brokers in simulation. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { fetchPartitionSizes } from '../../../src/admin/layout.ts';
-import { metrics } from '../../../src/broker/metrics/metrics.ts';
 import { STORE_FINDING_KINDS, type StoreFindingKind } from '../../../src/contracts/tiers.ts';
+import { metrics } from '../../../src/features/metrics.ts';
 import type { SimObjectStore } from '../../../src/testing/world/object-store.ts';
 import { SimWorld, type Topic } from '../sim-world.ts';
 

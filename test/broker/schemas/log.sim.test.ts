@@ -1,8 +1,9 @@
 /** Tests the registries of three brokers on one `_schemas` topic. They have no leader of their own, but agree on one order. */
+
 import { expect, test } from 'vitest';
 import { pause } from '../../../src/base/pause.ts';
 import { LocalLeader } from '../../../src/broker/coordinators/schemas/leader.ts';
-import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
+import type { ServedOperations } from '../../../src/features/operations.ts';
 import { BatchBuilder } from '../../../src/record/builder.ts';
 import { hostOf } from '../../../src/testing/world/cluster.ts';
 import { SEED } from '../../seeds.ts';
@@ -47,7 +48,7 @@ test('a leader that is cut off acknowledges no append', async () => {
   const { cluster } = world;
   await world.settle(requestRegistry(cluster, 1, 'POST', '/subjects/a/versions', recordSchema('A')));
   const leader = await world.leaderOf(SCHEMAS);
-  const { broker } = await (cluster.machine(leader).operations as Promise<BrokerOperations>);
+  const { broker } = await (cluster.machine(leader).operations as Promise<ServedOperations>);
   const topicId = broker.metadata.image.topicIds.get(SCHEMAS.name)!;
   const end = { topicId, offset: broker.partitions.find(topicId, 0).logEndOffset };
   const builder = new BatchBuilder({ crc32c: broker.crc32c });

@@ -1,7 +1,7 @@
 /** Calls the schema registry of a simulated broker. */
 
-import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import type { Call } from '../../../src/broker/operations/call.ts';
+import type { ServedOperations } from '../../../src/features/operations.ts';
 import { loadFormat } from '../../../src/schema/formats.ts';
 import type { SimCluster } from '../../../src/testing/world/cluster.ts';
 
@@ -28,7 +28,7 @@ export async function requestRegistry(
   body?: object,
   call = anonymousCall,
 ) {
-  const served = await (cluster.machine(broker).operations as Promise<BrokerOperations>);
+  const served = await (cluster.machine(broker).operations as Promise<ServedOperations>);
   const request = { method, url, body: body === undefined ? '' : JSON.stringify(body), acceptsUnknownProperties: false };
   const answer = await served.schemas.call(request, call);
   return { status: answer.status, body: JSON.parse(answer.body || 'null') };

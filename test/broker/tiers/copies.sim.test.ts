@@ -27,7 +27,7 @@ it("a copy with the same id deletes none of the original's objects, and health r
   await tiers.world.settle(cluster.startCopy(copy));
   await tiers.run(4 * RENEW_MS);
   expect(tiers.segments).toEqual(before);
-  expect((await tiers.broker()).late.storeProbe.value?.problem).toMatch(/Another process writes to .* as broker 1/);
+  expect((await tiers.served()).store.probe?.problem).toMatch(/Another process writes to .* as broker 1/);
 
   cluster.discard(copy);
   await tiers.run(4 * RENEW_MS + 10_000);

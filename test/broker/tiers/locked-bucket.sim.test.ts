@@ -46,7 +46,7 @@ describe('probes', () => {
     await tiers.fill(20);
     await tiers.run(PROBE_GRACE_MS + 5_000);
     expect((await tiers.partition()).log.localStartOffset).toBe(0);
-    expect((await tiers.broker(1)).late.storeProbe.value?.problem).toMatch(/Broker 3 does not write to the store/);
+    expect((await tiers.served(1)).store.probe?.problem).toMatch(/Broker 3 does not write to the store/);
   });
 
   it('work after a change of the encryption key, although the first probes cannot be read or replaced', async () => {
@@ -89,8 +89,8 @@ describe('probes', () => {
     await tiers.run(4 * RENEW_MS);
     const deletions = [...tiers.store.changes, ...tiers.store.refusals].filter(({ request }) => request === 'delete');
     expect(deletions.filter(({ key }) => key.endsWith('.segment'))).toEqual([]);
-    for (const { broker } of [await copy.operations!, { broker: await tiers.broker() }])
-      expect(broker.late.storeProbe.value?.problem).toMatch(/Another process writes to .* as broker 1/);
+    for (const { store } of [await copy.operations!, await tiers.served()])
+      expect(store.probe?.problem).toMatch(/Another process writes to .* as broker 1/);
 
     cluster.discard(copy);
     await tiers.run(RENEW_MS + 10_000);

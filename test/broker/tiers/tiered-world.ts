@@ -1,7 +1,7 @@
 import { expect } from 'vitest';
-import type { BrokerOperations } from '../../../src/broker/operations/broker-operations.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { decodeManifest, type Manifest } from '../../../src/bucket/manifest.ts';
+import type { ServedOperations } from '../../../src/features/operations.ts';
 import type { SimObjectStore } from '../../../src/testing/world/object-store.ts';
 import { batch } from '../batches.ts';
 import { SimWorld, type Topic } from '../sim-world.ts';
@@ -50,9 +50,14 @@ export class TieredWorld implements AsyncDisposable {
   }
 
   /** Default: the leader's. */
-  async broker(id?: number): Promise<BrokerOperations['broker']> {
+  async served(id?: number): Promise<ServedOperations> {
     const { operations } = this.world.cluster.machine(id ?? (await this.world.leaderOf(this.topic)));
-    return (await this.world.settle(operations as Promise<BrokerOperations>)).broker;
+    return this.world.settle(operations as Promise<ServedOperations>);
+  }
+
+  /** Default: the leader's. */
+  async broker(id?: number): Promise<ServedOperations['broker']> {
+    return (await this.served(id)).broker;
   }
 
   /** Default: the leader's. */

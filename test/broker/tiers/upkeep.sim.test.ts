@@ -10,10 +10,10 @@ it('uploads full objects at once, the rest when it is old, and then makes no mor
   const settings = { 'flotilla.remote.segment.ms': 3_000, 'flotilla.remote.audit.interval.ms': 0 };
   await using tiers = await TieredWorld.start({ 'remote.storage.enable': 'true' }, { settings });
   const leader = await tiers.partition();
-  const broker = await tiers.broker();
+  const { store } = await tiers.served();
   await tiers.fill(10);
   await tiers.run(1_000);
-  expect([leader.log.remote?.endOffset, broker.late.tiers.value?.statusOf(leader)?.pendingBytes]).toEqual([8, 540]);
+  expect([leader.log.remote?.endOffset, store.tiers?.statusOf(leader)?.pendingBytes]).toEqual([8, 540]);
   await tiers.run(3_000);
   expect([leader.log.remote?.endOffset, leader.log.localStartOffset, leader.tiered.remoteBytes]).toEqual([10, 0, 2_700]);
   const { lastIndex } = leader.log;
@@ -45,7 +45,7 @@ it('keeps local data and rebuilds a replica while the bucket is down, and a new 
   await tiers.run(2_000);
   const id = await world.leaderOf(topic);
   const leader = await tiers.partition();
-  const status = (await tiers.broker()).late.tiers.value?.statusOf(leader);
+  const status = (await tiers.served()).store.tiers?.statusOf(leader);
   expect(status).toMatchObject({ pendingBytes: 40 * 270, failure: expect.stringMatching(/unavailable/) });
   expect(status?.behindMs).toBeGreaterThan(1_000);
   world.cluster.wipe(id);
@@ -105,7 +105,7 @@ it('keeps local data if a broker has another store', async () => {
   await tiers.run(PROBE_GRACE_MS + 5_000);
   const { log } = await tiers.partition();
   expect([log.remote?.endOffset, log.localStartOffset]).toEqual([20, 0]);
-  expect((await tiers.broker(1)).late.storeProbe.value?.problem).toMatch(/Broker 3 does not write to the store/);
+  expect((await tiers.served(1)).store.probe?.problem).toMatch(/Broker 3 does not write to the store/);
 });
 
 it('applies retention to both tiers, and deletes objects after the delay and the backups from before', async () => {

@@ -1,8 +1,8 @@
 /** Tests how commands, the SDK and metrics report transactions, against simulated brokers with an authorizer. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { metrics } from '../../../src/broker/metrics/metrics.ts';
 import { Client } from '../../../src/client/client.ts';
+import { metrics } from '../../../src/features/metrics.ts';
 import { ALICE, CLOSED, ClosedCluster } from '../../broker/access/closed-cluster.ts';
 import { flotilla, type Setting } from '../command-line.ts';
 import { ordersWith } from '../fake.ts';

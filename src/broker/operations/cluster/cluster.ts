@@ -3,14 +3,12 @@
 import type { BrokerId, ClusterId, TopicId } from '../../../base/ids.ts';
 import type { MoveReason } from '../../../contracts/move-reasons.ts';
 import type { ControllerHint, Operation, Reassignment } from '../../../controller/types.ts';
-import { withOwners } from '../../../features/queues/operations/dead-letter-rights.ts';
 import type { BrokerRegistration, MetadataImage, QuorumRecovery } from '../../../metadata/image.ts';
 import type { Action } from '../../access/authorization/actions.ts';
 import type { Target } from '../../access/authorization/broker-authorizer.ts';
 import type { Caller } from '../../access/caller.ts';
 import { controllerIds } from '../../membership/controllers.ts';
 import { type Call, withCallTimeout } from '../call.ts';
-import { checkGroupConfigs } from '../configs/group-configs.ts';
 import { checkMetricsSubscription } from '../configs/metrics-subscriptions.ts';
 import type { BrokerContext } from '../context.ts';
 import { type ControllerContext, controllerFor, decide } from '../decisions.ts';
@@ -143,11 +141,9 @@ export async function operate(
   { namedKeys, ...options }: { readonly validateOnly: boolean; readonly namedKeys?: readonly string[] },
 ): Promise<{ readonly index: number }> {
   context.broker.authorizer.require(call.caller, actionOf[requested.type], resourceOf(requested));
-  const operation = requested.type === 'setGroupConfigs' ? withOwners(context.broker, call, requested, namedKeys) : requested;
-  if (operation.type === 'setGroupConfigs') checkGroupConfigs(context.broker, operation);
+  const features = context.broker.late.features.value;
+  const operation = requested.type === 'setGroupConfigs' ? await features.reviewGroupConfigs(call, requested, namedKeys) : requested;
   if (operation.type === 'setMetricsSubscription') checkMetricsSubscription(context.broker, operation);
-  if (operation.type === 'setGroupConfigs' && !call.forwarded && context.broker.metadata.image.links !== undefined)
-    await context.broker.late.checkQueueSettings.value(operation, call.signal);
   if (operation.type === 'placeTopic') {
     const { name, partitions, configs } = operation;
     refuseHiddenCollision(context.broker, call.caller, name);

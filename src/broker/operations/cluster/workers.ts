@@ -1,7 +1,8 @@
 /** Finds the workers, so that a broker can forward Kafka Connect's REST calls to them. */
+
 import { FlotillaError } from '../../../base/errors.ts';
 import { OFFSETS_TOPIC, WORKERS_GROUP } from '../../../base/internal-topics.ts';
-import { BROKER } from '../../../security/principal.ts';
+import { BROKER_CALLER } from '../../access/caller.ts';
 import type { BrokerOperations } from '../broker-operations.ts';
 import type { CallLimits } from '../call.ts';
 
@@ -12,7 +13,7 @@ import type { CallLimits } from '../call.ts';
 export async function liveWorkers({ broker, groups, others }: BrokerOperations, limits: CallLimits): Promise<string[]> {
   // There are no workers without __consumer_offsets. Return early, because looking for the coordinator would create that topic.
   if (!broker.metadata.image.topicIds.has(OFFSETS_TOPIC)) return [];
-  const call = { ...limits, caller: { principal: BROKER, host: '', clientId: '', listener: '' }, forwarded: false };
+  const call = { ...limits, caller: BROKER_CALLER, forwarded: false };
   try {
     const { brokerId } = await groups.findCoordinator(WORKERS_GROUP, call);
     if (brokerId !== broker.config.nodeId) return (await others.connectedClients(brokerId, WORKERS_GROUP, limits)).toSorted();

@@ -2,8 +2,6 @@
 
 import { FlotillaError } from '../../../base/errors.ts';
 import type { SetGroupConfigs } from '../../../controller/types.ts';
-import { DEAD_LETTER_TOPIC } from '../../../features/queues/operations/dead-letter-rights.ts';
-import { deadLetterTopic } from '../../../features/queues/operations/dead-letter-topic.ts';
 import { groupConfigWith, validateGroupSettings } from '../../config/group-settings.ts';
 import type { GroupConfig } from '../../config/groups.ts';
 import type { BrokerContext } from '../context.ts';
@@ -21,9 +19,7 @@ export function checkConfiguredGroup(groupId: string): void {
 }
 
 /** Validates a group's new settings. @throws INVALID_REQUEST, INVALID_GROUP_ID, INVALID_CONFIG. */
-export function checkGroupConfigs({ config, metadata }: BrokerContext, { groupId, configs, before }: SetGroupConfigs): void {
+export function checkGroupConfigs({ config }: BrokerContext, { groupId, configs, before }: SetGroupConfigs): void {
   checkConfiguredGroup(groupId);
   validateGroupSettings(new Map(Object.entries(configs)), new Map(Object.entries(before)), config.groups, config.queues);
-  const topic = configs[DEAD_LETTER_TOPIC]?.trim();
-  if (topic && configs[DEAD_LETTER_TOPIC] !== before[DEAD_LETTER_TOPIC]) deadLetterTopic({ config, metadata }, topic);
 }

@@ -13,9 +13,8 @@ import { withTimeout } from '../../../base/timeout.ts';
 import { CONFIGS_TOPIC } from '../../../contracts/connect-state.ts';
 import type { GroupLoss, TopicReaders } from '../../../contracts/flows.ts';
 import { CATALOG_TOPIC } from '../../../contracts/sql-state.ts';
-import type { ShareGroupOperations } from '../../../features/queues/operations/share-groups.ts';
 import { isMirroring } from '../../../metadata/links.ts';
-import { BROKER } from '../../../security/principal.ts';
+import { BROKER_CALLER } from '../../access/caller.ts';
 import { imageOfTopic } from '../../coordinators/topic.ts';
 import type { Partition } from '../../partition/partition.ts';
 import type { CallLimits } from '../call.ts';
@@ -33,7 +32,6 @@ const WAIT_MS = 2_000;
 const WRITE_MS = 30_000;
 const RETRY_MS = 10_000;
 const MAX_UNRECORDED = 100_000;
-const CALLER = { principal: BROKER, host: '', clientId: '', listener: '' };
 
 /** The groups that read each partition, with their committed offsets. The key is `TOPIC/PARTITION`. */
 type ReadersByPartition = ReadonlyMap<string, readonly { readonly group: string; readonly offset: number }[]>;
@@ -50,7 +48,6 @@ const readersIn = byIdentity((groups: readonly GroupOffsets[]): ReadersByPartiti
 /** The parts of the broker that are needed to detect when retention deletes records that a group has not read. */
 interface DetectorContext extends ClusterContext {
   readonly groups: Pick<GroupOperations, 'listGroups'>;
-  readonly shareGroups: Pick<ShareGroupOperations, 'list'>;
   readonly stopping: AbortSignal;
 }
 
@@ -129,12 +126,8 @@ export class RetentionLossDetector {
   }
 
   #queueTopics(): Promise<string[]> {
-    const { broker, others, shareGroups } = this.#parts;
-    return this.#askCoordinators<string>("asking for the queues' topics", async (brokerId, limits) => {
-      if (brokerId !== broker.config.nodeId) return others.queueTopics(brokerId, limits);
-      const { groups } = await shareGroups.list({ ...limits, caller: CALLER, forwarded: false });
-      return groups.flatMap(({ topics }) => topics);
-    });
+    const { queueTopics } = this.#parts.broker.late.features.value;
+    return this.#askCoordinators("asking for the queues' topics", queueTopics);
   }
 
   /** Asks every live broker and joins the answers. Brokers that do not answer in time are left out. */
@@ -161,8 +154,8 @@ export class RetentionLossDetector {
   }
 
   async #ownGroups(limits: CallLimits): Promise<GroupOffsets[]> {
-    const { groups: listed } = await this.#parts.groups.listGroups({ ...limits, caller: CALLER, forwarded: false }, 'recent');
-    const positions = positionsOf(this.#parts.broker, CALLER, listed);
+    const { groups: listed } = await this.#parts.groups.listGroups({ ...limits, caller: BROKER_CALLER, forwarded: false }, 'recent');
+    const positions = positionsOf(this.#parts.broker, BROKER_CALLER, listed);
     return listed.map(({ group }, at) => ({ group: group.groupId, topics: positions[at]?.topics ?? [] }));
   }
 

@@ -1,7 +1,6 @@
 /** What health reports about topics: damaged or unprotected internal topics, and settings without effect. */
 import { many } from '../../../base/format-value.ts';
 import { SCHEMAS_TOPIC } from '../../../base/internal-topics.ts';
-import { groupsWithoutOwner } from '../../../features/queues/operations/dead-letter-rights.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
 import type { Caller } from '../../access/caller.ts';
 import { isUnprotected, needsText, type ProtectedTopic, protectedTopics, unmetNeeds } from '../../config/protected-topics.ts';
@@ -41,7 +40,7 @@ export function flawsOf(broker: BrokerContext, caller: Caller): Flaw[] {
   const racks = rackProblems(metadata.image, (topic) => authorizer.allows(caller, 'describe-topic', topic));
   return [
     ...ofTopics,
-    ...ofKind('dead-letters-without-owner', groupsWithoutOwner(broker)),
+    ...ofKind('dead-letters-without-owner', broker.late.features.value.queuesWithoutOwner()),
     ...ofKind('leader-racks-unmet', racks.unmet),
     ...ofKind('leaders-outside-racks', racks.ledElsewhere),
     ...ofKind('client-metrics-dropped', losses.length === 0 ? [] : [`broker ${config.nodeId} (${losses.join(', ')})`]),

@@ -3,12 +3,9 @@ import { Cost } from '../../../base/budget.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { checkChangeCount } from '../../../controller/security.ts';
 import { checkSecurityRecord } from '../../../controller/security-policy.ts';
-import { linkThatKeeps } from '../../../features/links/controller/acl-plan.ts';
-import type { MetadataImage } from '../../../metadata/image.ts';
 import type { SecurityImage } from '../../../metadata/security.ts';
 import type { Acl } from '../../../security/acl.ts';
 import { type AclSelection, selectsAcl } from '../../../security/acl-filter.ts';
-import { aclText } from '../../../security/acl-problems.ts';
 import { isGroup } from '../../../security/groups.ts';
 import type { Caller } from '../../access/caller.ts';
 import type { Call } from '../call.ts';
@@ -64,20 +61,12 @@ export async function deleteAcls(
   const { index, result } = await changeEach(context, call, 'deleting ACLs', batch, (filter, security) => {
     select ??= selectorOf(security, call);
     const selected = select(filter);
-    for (const acl of selected) checkNotCopied(context.broker.metadata.image, acl);
+    for (const acl of selected) context.broker.late.features.value.checkAclDeletion(context.broker.metadata.image, acl);
     return selected.map((acl) => ({ type: 'removeAcl', acl }));
   });
   const aclsOf = (outcome: ItemOutcomes[number]) =>
     outcome instanceof FlotillaError ? outcome : outcome.flatMap((record) => (record.type === 'removeAcl' ? [record.acl] : []));
   return { index, result: result.map(aclsOf) };
-}
-
-/** Refuses to delete an ACL that a link copies. The link would add it again, and silently undo the revocation. */
-function checkNotCopied(image: MetadataImage, acl: Acl): void {
-  const link = linkThatKeeps(image, acl)?.name;
-  if (link === undefined) return;
-  const advice = `Delete it there, add a rule that denies it here, or run flotilla link pause ${link} first.`;
-  throw new FlotillaError('INVALID_REQUEST', `The link ${link} copies the rule "${aclText(acl)}" from its source. ${advice}`);
 }
 
 /** Returns a function that applies the filters of one request and enforces the request's limits. */

@@ -3,7 +3,6 @@
 import { FlotillaError } from '../../../base/errors.ts';
 import type { BrokerId } from '../../../base/ids.ts';
 import { slicesOf } from '../../../base/slices.ts';
-import { tiersOf } from '../../../features/tiers/sizes.ts';
 import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/image.ts';
 import { measureForTopicRetention } from '../../maintenance/partial-retention.ts';
 import { buildRetainedLog, splitPageForSorting } from '../../maintenance/retained-log.ts';
@@ -116,7 +115,7 @@ async function describeLocal(
       lastStableOffset: partition.lastStableOffset,
       openTransactions: partition.openTransactions().slice(0, MAX_OPEN_TRANSACTIONS),
       load: loadOf(partition, partition.load.rates(), broker.hotKeys),
-      tiers: tiersOf(broker, partition),
+      tiers: broker.late.features.value.tiersOf(partition),
       segments,
       ...(partition.isMirror && { isMirror: true }),
     };

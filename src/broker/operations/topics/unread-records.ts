@@ -1,12 +1,11 @@
 /** Finds the first record after a position in any broker's partitions. */
+
 import { type UnreadRecords, unreadAt } from '../../../base/lag.ts';
 import { withTimeout } from '../../../base/timeout.ts';
-import { BROKER } from '../../../security/principal.ts';
+import { BROKER_CALLER } from '../../access/caller.ts';
 import { imageOfTopic } from '../../coordinators/topic.ts';
 import { MAX_TIMED_OFFSETS, type PartitionOffset, recordTimes } from '../health/survey.ts';
 import type { ClusterContext } from '../other-brokers.ts';
-
-const OWN_CALLER = { principal: BROKER, host: '', clientId: '', listener: '' };
 
 /**
  * Positions without an answer in time are left out. `nearest` asks the local replica if there is one, which saves a call, but may not know
@@ -29,7 +28,7 @@ export async function findUnread<Position extends PartitionOffset>(
     const asked = all.slice(0, MAX_TIMED_OFFSETS);
     const ask = (signal: AbortSignal) =>
       brokerId === config.nodeId
-        ? recordTimes(broker, asked, true, { caller: OWN_CALLER, signal })
+        ? recordTimes(broker, asked, true, { caller: BROKER_CALLER, signal })
         : others.recordTimes(brokerId, asked, { signal, timeoutMs });
     const columns = await withTimeout(environment, timeoutMs, undefined, 'unread records', ask).catch(() => undefined);
     return columns === undefined ? [] : asked.map((position, at) => [position, unreadAt(columns, at)] as const);

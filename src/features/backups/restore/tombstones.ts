@@ -1,9 +1,3 @@
-/**
- * Cleans up after deleted topics. A deleted topic leaves a tombstone in the metadata. Once the delete delay has passed, the controller
- * deletes the topic's objects from the bucket, and then removes the tombstone. If a kept backup needs some of the objects, they and the
- * tombstone stay until that backup goes.
- */
-import { must } from '../../../base/assert.ts';
 import type { Environment, Logger } from '../../../base/environment.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { TopicId } from '../../../base/ids.ts';
@@ -13,31 +7,14 @@ import type { RemoteStorage } from '../../../broker/operations/remote-storage.ts
 import type { Bucket } from '../../../bucket/bucket.ts';
 import type { HeldObjects } from '../../../bucket/held-objects.ts';
 import { DELAY_PRECISION, retainedRetryMs } from '../../../bucket/horizon.ts';
-import { parseLogObject, topicFolder } from '../../../bucket/keys.ts';
+import { parseLogObject } from '../../../bucket/keys.ts';
 import type { QuorumController } from '../../../controller/controller.ts';
-import type { MetadataImage, MetadataView, TopicImage } from '../../../metadata/image.ts';
-import type { MetadataRecord } from '../../../metadata/records.ts';
-import type { Tombstone, TopicFolder } from '../../../metadata/restores.ts';
+import type { MetadataView } from '../../../metadata/image.ts';
+import type { Tombstone } from '../../../metadata/restores.ts';
 
 const MIN_INTERVAL_MS = 1_000;
 const MAX_INTERVAL_MS = 300_000;
 const KEYS_AT_ONCE = 500;
-
-/** All folders that may have objects of the topic. */
-export function foldersOf({ clusterId }: MetadataImage, { topicId, source }: TopicImage): TopicFolder[] {
-  return [{ origin: '', path: topicFolder(must(clusterId, 'a cluster with topics has an id'), topicId) }, ...(source?.folders ?? [])];
-}
-
-/** Returns the metadata records that leave a tombstone for a topic that is being deleted. For a cluster that has a store. */
-export function tombstoneRecords(image: MetadataImage, topic: TopicImage, atMs: number): MetadataRecord[] {
-  const { topicId, name, source } = topic;
-  return [
-    {
-      type: 'setTombstone',
-      tombstone: { topicId, name, atMs, isPurging: false, folders: foldersOf(image, topic), ...(source && { source }) },
-    },
-  ];
-}
 
 export interface SweepOptions extends RemoteStorage {
   readonly metadata: Pick<MetadataView, 'image'>;

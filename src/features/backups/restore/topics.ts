@@ -2,6 +2,7 @@
 
 import { byMachine } from '../../../base/failure-domains.ts';
 import { isInternal, isWorkersOwn } from '../../../base/internal-topics.ts';
+import { foldersOf } from '../../../bucket/tombstones.ts';
 import { type LimitsOf, placePartitions, replicationFactorOf } from '../../../controller/topics.ts';
 import { applyRecords } from '../../../metadata/apply.ts';
 import { SAFE_DEFAULTS_LEVEL } from '../../../metadata/feature-levels.ts';
@@ -9,7 +10,6 @@ import { acceptsReplicas, type MetadataImage, type TopicImage } from '../../../m
 import type { MetadataRecord } from '../../../metadata/records.ts';
 import type { Restore, TopicFolder } from '../../../metadata/restores.ts';
 import type { TopicIdAndName } from './coordinators.ts';
-import { foldersOf } from './tombstones.ts';
 
 /** Limits on one metadata entry, which bound its size and the time that placing its replicas takes. */
 const TOPICS_PER_ENTRY = 50;

@@ -12,6 +12,7 @@ import { operationHandler } from '../../../broker/rpc/operation-handler.ts';
 import { formatLostRecords } from '../../../contracts/tiers.ts';
 import { BackupPeers, Backups as BackupService, CreateBackupResponseSchema } from '../../../gen/flotilla/v1/backup_pb.ts';
 import type { UnaryHandler } from '../../../rpc/types.ts';
+import type { Tiers } from '../../tiers/tiers.ts';
 import { type Backups, backupsAreOff, notController } from '../backup/backups.ts';
 import type { CallPeer } from '../backup/context.ts';
 import type { CutParticipant } from '../backup/participant.ts';
@@ -50,7 +51,12 @@ export function acceptLossHandler({ broker }: ControllerContext, callPeer: CallP
   });
 }
 
-export function backupPeerHandlers(broker: BrokerContext, participant: CutParticipant, backups: Backups): [string, UnaryHandler][] {
+export function backupPeerHandlers(
+  broker: BrokerContext,
+  participant: CutParticipant,
+  backups: Backups,
+  tiers: Tiers,
+): [string, UnaryHandler][] {
   const { prepareCut, holdCut, captureCut, releaseCut, uploadCut, abandonCut, forwardBackup, auditObjects, reportLoss } =
     BackupPeers.method;
   const { damaged } = must(broker.remote, 'a broker that takes part in backups has a store').buckets;
@@ -81,7 +87,6 @@ export function backupPeerHandlers(broker: BrokerContext, participant: CutPartic
       return create(CreateBackupResponseSchema, { ...summary, staleCount: stale.length, stale, lostCount, lost: [...lost] });
     }),
     operationHandler(broker, auditObjects, (request, call) => {
-      const tiers = must(broker.late.tiers.value, 'a broker with a store has tiers');
       damaged.addAll(request.damagedKeys);
       return withCallTimeout(broker, { ...call, timeoutMs: request.timeoutMs }, 'auditing the objects', ({ signal }) =>
         auditLedPartitions(tiers, broker.partitions.all(), request, signal),

@@ -1,4 +1,3 @@
-/** Decides which of the source's ACLs a link copies. None of them can change who administers this cluster. Pure. */
 import { FlotillaError } from '../../../base/errors.ts';
 import { linkSettingsOf } from '../../../broker/config/links.ts';
 import { imageOfTopic } from '../../../broker/coordinators/topic.ts';
@@ -9,6 +8,7 @@ import type { MetadataImage } from '../../../metadata/image.ts';
 import { isMirroring, type LinkImage } from '../../../metadata/links.ts';
 import type { SecurityRecord } from '../../../metadata/security-records.ts';
 import { type Acl, type AclOperation, aclKey, type ResourceType, type StoredAcl } from '../../../security/acl.ts';
+import { aclText } from '../../../security/acl-problems.ts';
 import { isGroup } from '../../../security/groups.ts';
 import { isReserved } from '../../../security/reserved-names.ts';
 
@@ -157,4 +157,12 @@ function topicNamedBy(image: MetadataImage, { resourceType, patternType, resourc
 
 function denialsFirst(acls: readonly Acl[]): Acl[] {
   return acls.toSorted((a, b) => Number(a.permission === 'allow') - Number(b.permission === 'allow'));
+}
+
+/** Refuses to delete an ACL that a link copies. The link would add it again, and silently undo the revocation. */
+export function checkNotCopied(image: MetadataImage, acl: StoredAcl): void {
+  const link = linkThatKeeps(image, acl)?.name;
+  if (link === undefined) return;
+  const advice = `Delete it there, add a rule that denies it here, or run flotilla link pause ${link} first.`;
+  throw new FlotillaError('INVALID_REQUEST', `The link ${link} copies the rule "${aclText(acl)}" from its source. ${advice}`);
 }

@@ -3,21 +3,29 @@ import { FlotillaError } from '../../../base/errors.ts';
 import type { TopicId } from '../../../base/ids.ts';
 import type { Call } from '../../../broker/operations/call.ts';
 import type { BrokerContext } from '../../../broker/operations/context.ts';
-import { isQueueCall } from '../mirrors/queues/answers.ts';
-import { decodeSourceCall, encodeSourceAnswer, type SourceAnswerInit, type SourceCall } from '../mirrors/source-call.ts';
+import { isQueueCall, type QueueAnswers } from '../mirrors/queues/answers.ts';
+import { type CutAnswer, decodeSourceCall, encodeSourceAnswer, type SourceAnswerInit, type SourceCall } from '../mirrors/source-call.ts';
 import { listLocalRanges } from './acknowledged-ranges.ts';
 import { lineageOf } from './lineage.ts';
 import { offerQueries } from './queries/obstacles.ts';
 import { listLocalRights } from './source-rights.ts';
 
-/** Answers an encoded call, without the topics that the caller may not describe. @throws INVALID_REQUEST, UNSUPPORTED_VERSION. */
-export async function answerSourceCall(broker: BrokerContext, call: Call, request: Uint8Array): Promise<Uint8Array> {
-  return encodeSourceAnswer(await dispatchCall(broker, call, decodeSourceCall(request)));
+/** The services of a cluster that is a link's source. */
+export interface SourceServices {
+  readonly broker: BrokerContext;
+  readonly queueAnswers: Pick<QueueAnswers, 'answer'>;
+  /** Makes a consistent cut for a caller that may see it. */
+  readonly cutMaker: { answer(call: Pick<Call, 'caller' | 'signal'>): Promise<CutAnswer> };
 }
 
-async function dispatchCall(broker: BrokerContext, call: Call, { of }: SourceCall): Promise<SourceAnswerInit> {
-  if (isQueueCall(of)) return broker.late.queueAnswers.value.answer(of, call.caller, call.signal);
-  if (of.case === 'cut') return { cut: await broker.late.linkCuts.value.answer(call) };
+/** Answers an encoded call, without the topics that the caller may not describe. @throws INVALID_REQUEST, UNSUPPORTED_VERSION. */
+export async function answerSourceCall(services: SourceServices, call: Call, request: Uint8Array): Promise<Uint8Array> {
+  return encodeSourceAnswer(await dispatchCall(services, call, decodeSourceCall(request)));
+}
+
+async function dispatchCall({ broker, queueAnswers, cutMaker }: SourceServices, call: Call, { of }: SourceCall): Promise<SourceAnswerInit> {
+  if (isQueueCall(of)) return queueAnswers.answer(of, call.caller, call.signal);
+  if (of.case === 'cut') return { cut: await cutMaker.answer(call) };
   if (of.case === 'origins')
     return { ...listOrigins(broker, call, of.value.clusterId), ...(of.value.withLineages && listLineages(broker, call)) };
   if (of.case === 'switchPoints') return listSwitchPoints(broker, call, of.value.topicIds);

@@ -1,14 +1,11 @@
 /** Builds the service that copies records from another cluster into the mirror partitions that this broker leads. */
 
 import { FlotillaError } from '../../../base/errors.ts';
-import type { AssemblyContext } from '../../../broker/assembly/context.ts';
-import type { DiskMonitor } from '../../../broker/maintenance/disk-monitor.ts';
+import type { HostedPartitions } from '../../../broker/assembly/partitions.ts';
 import { OFFSETS_AGE_MS } from '../../../broker/maintenance/retention.ts';
-import type { BrokerContext } from '../../../broker/operations/context.ts';
 import { failureOf } from '../../../broker/operations/failures.ts';
 import type { Admission, AdmittedBatch } from '../../../broker/operations/produce/admission.ts';
 import type { Partition } from '../../../broker/partition/partition.ts';
-import type { ScheduleHost } from '../../schedules/host.ts';
 import type { AdmissionIntake } from './context.ts';
 import { MirrorHost } from './host.ts';
 import type { OpenSource } from './source.ts';
@@ -18,11 +15,11 @@ const MAX_BATCH_BYTES = 32 << 20;
 
 const withoutSources: OpenSource = () => Promise.reject(new FlotillaError('UNSUPPORTED_VERSION', 'This broker was built without links.'));
 
+/** `promoted` is called when a mirror has become an ordinary partition. */
 export function assembleMirrors(
-  { options }: AssemblyContext,
-  broker: BrokerContext,
-  disk: DiskMonitor,
-  schedules: ScheduleHost,
+  { broker, diskMonitor: disk }: HostedPartitions,
+  openSource: OpenSource | undefined,
+  promoted: (partition: Partition) => void,
 ): MirrorHost {
   const { environment, log, metadata, crc32c, compression, admission, partitions } = broker;
   const context = {
@@ -32,7 +29,7 @@ export function assembleMirrors(
     crc32c,
     compression,
     largestBatchBytes: Math.min(MAX_BATCH_BYTES, broker.config.topicDefaults.largestBatchBytes),
-    openSource: options.openSource ?? withoutSources,
+    openSource: openSource ?? withoutSources,
     openIntake: () => openIntake(admission),
     beforeDeletion: async (partition: Partition, offset: number) =>
       broker.late.lossDetector.valueIfBound?.beforeDeletion(partition, offset, OFFSETS_AGE_MS),
@@ -40,7 +37,7 @@ export function assembleMirrors(
     failureOf: (error: unknown) => failureOf(broker, error),
     copiedBytes: new Map(),
   };
-  return new MirrorHost(context, partitions, (partition) => schedules.leadershipChanged(partition));
+  return new MirrorHost(context, partitions, promoted);
 }
 
 /** Opens a link's queue in admission control. A link always has more to copy, so it never goes ahead of producers. */

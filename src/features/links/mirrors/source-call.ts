@@ -1,4 +1,7 @@
-/** Encodes the calls that only a Flotilla source supports, and their answers. ../operations/source-calls.ts is the answering side. */
+/**
+ * Encodes the calls that only a Flotilla source supports, and their answers. src/features/links/controller/source-calls.ts is the answering
+ * side.
+ */
 
 import { create, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../../base/errors.ts';

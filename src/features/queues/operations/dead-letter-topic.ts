@@ -2,6 +2,7 @@
  * Writes copies of a queue's dead records to its dead letter topic. That topic must be configured to accept dead letters. The users'
  * permissions are checked in dead-letter-rights.ts.
  */
+
 import { FlotillaError } from '../../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../../base/ids.ts';
 import { effectiveTopicConfig } from '../../../broker/config/dynamic-config.ts';
@@ -9,10 +10,11 @@ import { MAX_BATCH_BYTES } from '../../../broker/config/keys.ts';
 import { type CallLimits, withCallTimeout } from '../../../broker/operations/call.ts';
 import type { BrokerContext } from '../../../broker/operations/context.ts';
 import { findLeader } from '../../../broker/operations/leaders.ts';
+import type { SetGroupConfigs } from '../../../controller/types.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
 import { BATCH_HEADER_BYTES, recordCountOf } from '../../../record/batch.ts';
 import type { DeadLetterRoute } from '../context.ts';
-import { checkCopy } from './dead-letter-rights.ts';
+import { checkCopy, DEAD_LETTER_TOPIC } from './dead-letter-rights.ts';
 
 export interface DeadLetterBatch {
   readonly topicId: TopicId;
@@ -82,4 +84,10 @@ export async function appendDeadLetters(broker: BrokerContext, { topicId, partit
     leaderEpoch: 0,
     deadlineMs: environment.monotonicMs() + config.requestTimeoutMs,
   });
+}
+
+/** Checks the dead letter topic that a change of a group's settings names anew. @throws INVALID_CONFIG. */
+export function checkDeadLetterTopic(broker: BrokerContext, { configs, before }: SetGroupConfigs): void {
+  const topic = configs[DEAD_LETTER_TOPIC]?.trim();
+  if (topic && configs[DEAD_LETTER_TOPIC] !== before[DEAD_LETTER_TOPIC]) deadLetterTopic(broker, topic);
 }

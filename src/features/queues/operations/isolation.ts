@@ -2,13 +2,13 @@
  * Stores the isolation level that a worker names as a setting of its group, so that all partitions and all protocols use the same level.
  * Nothing here checks permissions.
  */
+
 import { FlotillaError } from '../../../base/errors.ts';
+import { ISOLATION, ISOLATION_EPOCH } from '../../../broker/config/group-settings.ts';
 import type { ControllerContext } from '../../../broker/operations/decisions.ts';
 import type { Isolation } from '../../../broker/partition/partition.ts';
 import { MAX_CONFIGURED_GROUPS } from '../../../controller/group-configs.ts';
 
-export const ISOLATION = 'share.isolation.level';
-export const ISOLATION_EPOCH = 'share.isolation.level.epoch';
 /**
  * The most groups for which brokers store an isolation level automatically. Any worker can create such a group, so this is only half of the
  * limit on groups with settings. The other half is left for operators.

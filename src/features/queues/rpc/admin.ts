@@ -4,7 +4,6 @@ import { copyOf } from '../../../base/bytes.ts';
 import { topicIdFromBytes } from '../../../base/ids.ts';
 import { withTimeout } from '../../../base/timeout.ts';
 import { isQueueKey } from '../../../broker/config/queue-settings.ts';
-import type { BrokerOperations } from '../../../broker/operations/broker-operations.ts';
 import { alterResources, describeResources } from '../../../broker/operations/configs/config-resources.ts';
 import { awaitMetadata } from '../../../broker/operations/decisions.ts';
 import { settingToWire } from '../../../broker/rpc/describe-configs.ts';
@@ -16,6 +15,7 @@ import type { QueueHost } from '../host.ts';
 import type { QueueCommand } from '../operations/commands.ts';
 import { appendDeadLetters } from '../operations/dead-letter-topic.ts';
 import { expireAtLeader } from '../operations/expiry.ts';
+import type { QueueOperations } from '../operations/served.ts';
 import type { ShareGroup } from '../operations/share-groups.ts';
 import { extendAtLeader } from '../operations/unattended.ts';
 import { commandMethods, resultToWire } from './wire.ts';
@@ -23,7 +23,7 @@ import { commandMethods, resultToWire } from './wire.ts';
 /** How long a request to describe a queue waits for this broker's metadata to include the caller's own recent change of settings. */
 const OWN_CHANGE_MS = 500;
 
-export function queueAdminHandlers(operations: BrokerOperations, host: QueueHost): [string, UnaryHandler][] {
+export function queueAdminHandlers(operations: QueueOperations, host: QueueHost): [string, UnaryHandler][] {
   const { broker, shareGroups } = operations;
   return [
     operationHandler(broker, Queues.method.listQueues, async (_request, call) => {
@@ -68,7 +68,7 @@ export function queueAdminHandlers(operations: BrokerOperations, host: QueueHost
   ];
 }
 
-function configureHandler(operations: BrokerOperations): [string, UnaryHandler] {
+function configureHandler(operations: QueueOperations): [string, UnaryHandler] {
   return operationHandler(operations.broker, Queues.method.configureQueue, async ({ groupId, set, remove, metadataIndex }, call) => {
     await awaitMetadata(operations.broker, Number(metadataIndex), call.signal ?? operations.stopping);
     const resource = { type: 'group', name: groupId } as const;

@@ -1,11 +1,11 @@
 /** The gRPC service Jobs, with the operations on a queue's individual jobs. */
 
-import type { BrokerOperations } from '../../../broker/operations/broker-operations.ts';
 import { operationHandler } from '../../../broker/rpc/operation-handler.ts';
 import { Jobs } from '../../../gen/flotilla/v1/jobs_pb.ts';
 import type { UnaryHandler } from '../../../rpc/types.ts';
+import type { QueueOperations } from '../operations/served.ts';
 
-export function jobHandlers({ broker, jobs }: BrokerOperations): [string, UnaryHandler][] {
+export function jobHandlers({ broker, jobs }: QueueOperations): [string, UnaryHandler][] {
   const { method } = Jobs;
   return [
     operationHandler(broker, method.describeJob, async (request, call) => {

@@ -1,4 +1,4 @@
-/** Runs the subqueries of expressions and of LATERAL, and offers their results as functions. See `plan/decorrelation.ts`. */
+/** Runs the subqueries of expressions and of LATERAL, and offers their results as functions. See `src/sql/relational/decorrelation.ts`. */
 import { must } from '../../../base/assert.ts';
 import { compileRow } from '../../execution/evaluation.ts';
 import type { Identity } from '../../expressions/compare.ts';

@@ -8,6 +8,7 @@ import { FlotillaError } from '../../../../base/errors.ts';
 import { LOST_PRODUCER_IDS } from '../../../../broker/membership/quorum-recovery.ts';
 import type { CallLimits } from '../../../../broker/operations/call.ts';
 import { awaitedSources } from '../../../../broker/partition/seeding.ts';
+import { tombstoneRecords } from '../../../../bucket/tombstones.ts';
 import type { RestoreReport } from '../../../../contracts/restore.ts';
 import type { QuorumController } from '../../../../controller/controller.ts';
 import type { LimitsOf } from '../../../../controller/topics.ts';
@@ -18,7 +19,6 @@ import { type BackupSelector, checkSelector, chooseBackup, openChosenBackup, par
 import { withAddedSettings } from '../defaults-plan.ts';
 import { buildRestoreReport, readRunningConnectors } from '../report.ts';
 import { planSettings, type RestoreCaller } from '../settings.ts';
-import { tombstoneRecords } from '../tombstones.ts';
 import { nextTopicRecords } from '../topics.ts';
 import { planClusterDefaults } from './cluster-defaults.ts';
 import { checkComplete } from './completeness.ts';

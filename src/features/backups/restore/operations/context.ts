@@ -1,12 +1,13 @@
 /** The dependencies of the restore operations, which run on the controller. */
+
 import { FlotillaError } from '../../../../base/errors.ts';
 import type { BrokerId, TopicId } from '../../../../base/ids.ts';
 import type { GroupCoordinators } from '../../../../broker/coordinators/groups/coordinators.ts';
-import type { BrokerOperations } from '../../../../broker/operations/broker-operations.ts';
 import type { CallLimits } from '../../../../broker/operations/call.ts';
 import type { QuorumController } from '../../../../controller/controller.ts';
 import type { BackupName } from '../../../../metadata/restores.ts';
 import type { SchemaRegistry } from '../../../../registry/types.ts';
+import type { QueueOperations } from '../../../queues/operations/served.ts';
 import type { BackupCache } from '../backup-cache.ts';
 import type { TopicIdAndName } from '../coordinators.ts';
 import type { BrokerDefaults } from '../defaults-plan.ts';
@@ -25,7 +26,7 @@ export interface DefaultsRequest {
 }
 
 export interface RestoreContext {
-  readonly operations: BrokerOperations;
+  readonly operations: QueueOperations;
   readonly sources: BackupCache;
   readonly coordinators: GroupCoordinators;
   /** Opens the schema registry, even if this broker does not serve its API. */

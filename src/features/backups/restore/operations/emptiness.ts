@@ -2,18 +2,19 @@
  * Checks that a restore has nothing to overwrite. Empty topics do not count, nor do those in which brokers and workers keep their own
  * state.
  */
+
 import { FlotillaError } from '../../../../base/errors.ts';
 import { isInternal, isWorkersOwn } from '../../../../base/internal-topics.ts';
-import type { BrokerOperations } from '../../../../broker/operations/broker-operations.ts';
 import type { CallLimits } from '../../../../broker/operations/call.ts';
 import { liveWorkers } from '../../../../broker/operations/cluster/workers.ts';
 import { describeAtLeaders } from '../../../../broker/operations/topics/describe-topic.ts';
 import { CONFIGS_TOPIC } from '../../../../contracts/connect-state.ts';
 import { CATALOG_TOPIC } from '../../../../contracts/sql-state.ts';
 import type { MetadataImage } from '../../../../metadata/image.ts';
+import type { QueueOperations } from '../../../queues/operations/served.ts';
 
 /** @throws INVALID_REQUEST, and retriable ones if a leader does not answer. */
-export async function checkEmpty(operations: BrokerOperations, { topicIds }: MetadataImage, limits: CallLimits): Promise<void> {
+export async function checkEmpty(operations: QueueOperations, { topicIds }: MetadataImage, limits: CallLimits): Promise<void> {
   const workers = await liveWorkers(operations, limits);
   // Running workers are refused, because they would continue from their old offsets in the restored topics.
   if (workers.length > 0)

@@ -5,11 +5,11 @@
 import { commandLine } from '../../../../base/command-line.ts';
 import { FlotillaError } from '../../../../base/errors.ts';
 import type { TopicId } from '../../../../base/ids.ts';
+import { tombstoneRecords } from '../../../../bucket/tombstones.ts';
 import { type DiscardPlan, discardRefusal } from '../../../../contracts/link-discard.ts';
 import type { MetadataImage } from '../../../../metadata/image.ts';
 import type { LinkImage } from '../../../../metadata/links.ts';
 import type { MetadataRecord } from '../../../../metadata/records.ts';
-import { tombstoneRecords } from '../../../backups/restore/tombstones.ts';
 import { controllerOf, findLink, type LinkContext, topicsOf } from '../context.ts';
 import { findingAbout } from '../findings.ts';
 import { wasPromotedBy } from '../ownership.ts';
