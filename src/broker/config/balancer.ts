@@ -1,5 +1,7 @@
 /** The settings of the balancer (docs/operations/balancing.md). */
-import { BALANCER_MODE, type BalancerMode, balancerModes, DEFAULT_BALANCER_MODE } from '../../contracts/balancer-status.ts';
+
+import { BALANCER_MODE, balancerModes, DEFAULT_BALANCER_MODE } from '../../contracts/balancer-status.ts';
+import { fieldsOf, type ParsedSettings, readerOf } from './fields.ts';
 import type { ConfigKey } from './value.ts';
 
 export const balancerKeys = [
@@ -13,6 +15,7 @@ export const balancerKeys = [
   },
   {
     key: 'flotilla.balancer.settle.ms',
+    field: 'settleMs',
     type: 'duration',
     default: '30s',
     min: 0,
@@ -22,6 +25,7 @@ export const balancerKeys = [
   },
   {
     key: 'flotilla.balancer.bytes.per.second',
+    field: 'bytesPerSecond',
     type: 'bytes',
     default: '16MiB',
     min: 64 * 1024,
@@ -30,25 +34,11 @@ export const balancerKeys = [
   },
 ] as const satisfies readonly ConfigKey[];
 
-/** The settings of the balancer, which moves replicas. `settleMs` is `flotilla.balancer.settle.ms`. */
-export interface BalancerConfig {
-  /** The configured mode. Undefined if it is not set. */
-  readonly mode: BalancerMode | undefined;
-  readonly settleMs: number;
-  readonly bytesPerSecond: number;
-}
+/** The settings of the balancer, which moves replicas. */
+export type BalancerConfig = ReturnType<typeof balancerConfig>;
 
-type BalancerKey = (typeof balancerKeys)[number]['key'];
-
-export function balancerConfig(
-  values: { number(key: BalancerKey): number; text(key: BalancerKey): string | undefined },
-  settings: readonly { readonly key: string; readonly source: string }[],
-): BalancerConfig {
-  const isSet = settings.some(({ key, source }) => key === BALANCER_MODE && source !== 'default');
-  const mode = isSet ? values.text(BALANCER_MODE) : undefined;
-  return {
-    mode: balancerModes.find((each) => each === mode),
-    settleMs: values.number('flotilla.balancer.settle.ms'),
-    bytesPerSecond: values.number('flotilla.balancer.bytes.per.second'),
-  };
+/** The result has no `mode` unless that is set. */
+export function balancerConfig(parsed: ParsedSettings, isModeSet: boolean) {
+  const mode = isModeSet ? readerOf(balancerKeys, parsed)(BALANCER_MODE) : undefined;
+  return { ...fieldsOf(balancerKeys, parsed), mode };
 }

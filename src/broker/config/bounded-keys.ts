@@ -1,7 +1,9 @@
 /** Defines the broker settings for a group setting's default, and for the minimum and maximum that a group may choose. */
-import type { ConfigKey } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
+import { must } from '../../base/assert.ts';
+import type { ParsedSettings } from './fields.ts';
+import type { ConfigKey } from './value.ts';
+import { INT32_MAX } from './value.ts';
 
 /** A group setting's default value, and the range within which a group may override it. */
 export interface BoundedSetting {
@@ -23,10 +25,8 @@ export function boundedKeys<const Kind extends string, const Name extends string
   ] as const;
 }
 
-export function boundedValues<const Kind extends string, const Name extends string>(
-  kind: Kind,
-  name: Name,
-  number: (key: NoInfer<`group.${Kind}.${'' | 'min.' | 'max.'}${Name}`>) => number,
-): BoundedSetting {
-  return { standard: number(`group.${kind}.${name}`), min: number(`group.${kind}.min.${name}`), max: number(`group.${kind}.max.${name}`) };
+/** Reads the three settings that {@link boundedKeys} defines. */
+export function boundedValues(kind: string, name: string, parsed: ParsedSettings): BoundedSetting {
+  const numberOf = (infix: string) => must(parsed.get(`group.${kind}.${infix}${name}`), 'a bounded setting has a default', name) as number;
+  return { standard: numberOf(''), min: numberOf('min.'), max: numberOf('max.') };
 }

@@ -1,4 +1,5 @@
 /** The limits on the metrics that Kafka's clients push (KIP-714), and the settings of a subscription to them. */
+import type { Fields } from './fields.ts';
 import type { ConfigKey } from './value.ts';
 
 const MIB = 1024 * 1024;
@@ -6,14 +7,15 @@ const MIB = 1024 * 1024;
 export const clientMetricsKeys = [
   {
     key: 'flotilla.client.metrics.enable',
-    type: 'enum',
+    field: 'isEnabled',
+    type: 'boolean',
     default: 'true',
-    values: ['true', 'false'],
     dynamic: true,
     doc: "Whether the broker offers to take the metrics of Kafka's clients. They push none without a subscription. A Java client that has found this off does not ask again until it restarts.",
   },
   {
     key: 'flotilla.client.metrics.max.clients',
+    field: 'maxClients',
     type: 'int',
     default: '1000',
     min: 1,
@@ -23,6 +25,7 @@ export const clientMetricsKeys = [
   },
   {
     key: 'flotilla.client.metrics.max.series',
+    field: 'maxSeries',
     type: 'int',
     default: '20000',
     min: 1,
@@ -32,6 +35,7 @@ export const clientMetricsKeys = [
   },
   {
     key: 'flotilla.client.metrics.max.points.per.push',
+    field: 'maxPointsPerPush',
     type: 'int',
     default: '2000',
     min: 1,
@@ -41,6 +45,7 @@ export const clientMetricsKeys = [
   },
   {
     key: 'telemetry.max.bytes',
+    field: 'maxPushBytes',
     type: 'bytes',
     default: '1MiB',
     min: 1,
@@ -50,25 +55,7 @@ export const clientMetricsKeys = [
   },
 ] as const satisfies readonly ConfigKey[];
 
-export interface ClientMetricsConfig {
-  readonly isEnabled: boolean;
-  readonly maxClients: number;
-  readonly maxSeries: number;
-  readonly maxPointsPerPush: number;
-  readonly maxPushBytes: number;
-}
-
-type Key = (typeof clientMetricsKeys)[number]['key'];
-
-export function clientMetricsConfig(number: (key: Key) => number, text: (key: Key) => string | undefined): ClientMetricsConfig {
-  return {
-    isEnabled: text('flotilla.client.metrics.enable') === 'true',
-    maxClients: number('flotilla.client.metrics.max.clients'),
-    maxSeries: number('flotilla.client.metrics.max.series'),
-    maxPointsPerPush: number('flotilla.client.metrics.max.points.per.push'),
-    maxPushBytes: number('telemetry.max.bytes'),
-  };
-}
+export type ClientMetricsConfig = Fields<(typeof clientMetricsKeys)[number]>;
 
 /** The default interval between pushes, and also the longest that a client is told to wait, as in Kafka. */
 export const DEFAULT_PUSH_INTERVAL_MS = 300_000;

@@ -2,18 +2,20 @@
  * The validated configuration of a broker. sources.ts reads the settings. An unknown key or an invalid value fails startup
  * with INVALID_CONFIG, which names the correct key or the allowed values. Dynamic settings override these (dynamic-config.ts).
  */
+
 import { must } from '../../base/assert.ts';
-import type { LogLevel } from '../../base/environment.ts';
 import { FlotillaError, messageOf } from '../../base/errors.ts';
 import { type BrokerId, type ClusterId, isUuid } from '../../base/ids.ts';
+import { BALANCER_MODE } from '../../contracts/balancer-status.ts';
 import type { ProcessRoles } from '../../metadata/image.ts';
 import { mapCapacity } from '../../record/offset-map.ts';
 import { type BalancerConfig, balancerConfig } from './balancer.ts';
-import { type ClientMetricsConfig, clientMetricsConfig } from './client-metrics.ts';
+import { type ClientMetricsConfig, clientMetricsKeys } from './client-metrics.ts';
 import { type ConnectionConfig, connectionConfig } from './connections.ts';
+import { type Fields, fieldsOf, type ParsedSettings, readerOf } from './fields.ts';
 import { type GroupConfig, groupConfig } from './groups.ts';
 import { type HttpConfig, httpConfig } from './http.ts';
-import { type BrokerKey, FULL_DEDUPE_BUFFER_BYTES } from './keys.ts';
+import { type BrokerKey, brokerKeys, FULL_DEDUPE_BUFFER_BYTES, generalKeys } from './keys.ts';
 import { type LinkLimits, linkLimits } from './link-limits.ts';
 import {
   type Endpoint,
@@ -38,23 +40,20 @@ import { type ConfigLayer, type ConfigSources, type EffectiveSetting, environmen
 import { type StoreConfig, storeConfig } from './store.ts';
 import { refuseWithoutStore } from './tiering-rules.ts';
 import { checkCompactionLags, type TopicConfig } from './topic-config.ts';
-import { type TransactionConfig, transactionConfig } from './transactions.ts';
+import { type TransactionConfig, transactionKeys } from './transactions.ts';
 import { type ConfigValue, parseConfigValue } from './value.ts';
 
 /** How this broker cleans compacted logs. */
-export interface CleanerConfig {
-  readonly dedupeBufferBytes: number;
+export interface CleanerConfig extends Fields<(typeof generalKeys)[number], 'cleaner.'> {
   /**
    * The size to which the cleaner's key buffer may grow if a single segment needs it. That can happen if a broker with more memory wrote
    * the segment. It equals `dedupeBufferBytes` if the operator has set that size.
    */
   readonly maxDedupeBufferBytes: number;
-  readonly ioBytesPerSecond: number;
-  readonly backoffMs: number;
 }
 
 /** The validated configuration of a broker. Sizes are in bytes and times in milliseconds. */
-export interface BrokerConfig extends MemoryBudgets {
+export interface BrokerConfig extends MemoryBudgets, Fields<(typeof generalKeys)[number]> {
   readonly nodeId: BrokerId;
   readonly roles: ProcessRoles;
   readonly clusterId: ClusterId | undefined;
@@ -65,8 +64,6 @@ export interface BrokerConfig extends MemoryBudgets {
   readonly controllerListeners: readonly string[];
   /** Undefined if there is no separate HTTP listener. */
   readonly httpListener: HttpEndpoint | undefined;
-  /** When the HTTP listener serves profiles of the process: only if it is bound to a `loopback` address, or `anywhere`. */
-  readonly httpProfiles: 'loopback' | 'anywhere';
   /**
    * The initial controllers, which form the cluster. Once it has formed, the metadata lists the controllers, and these are only the first
    * brokers to be contacted.
@@ -75,32 +72,13 @@ export interface BrokerConfig extends MemoryBudgets {
   /** `host:port` of brokers of the cluster to join. */
   readonly bootstrapServers: readonly string[];
   readonly dataDirectory: string;
-  readonly rack: string | undefined;
   /** The name of this broker's machine, in lower case. If undefined, the broker counts as a separate machine. */
   readonly machine: string | undefined;
   /** How many brokers `flotilla start` runs from this configuration. */
   readonly processes: number | 'auto';
   /** The most partition replicas that this broker accepts. */
   readonly maxReplicas: number;
-  readonly numPartitions: number;
-  /** default.replication.factor, or undefined if it is not set. See controller/default-replicas.ts. */
-  readonly defaultReplicationFactor: number | undefined;
-  /** Whether a topic is created when a Kafka client first uses it. */
-  readonly autoCreateTopics: boolean;
-  readonly requestTimeoutMs: number;
-  readonly queuedMaxRequestBytes: number;
-  readonly heartbeatIntervalMs: number;
-  readonly sessionTimeoutMs: number;
-  /** How long a broker may be offline before its replicas are rebuilt elsewhere. 0 or less means never. */
-  readonly replaceAfterMs: number;
-  readonly leaderRebalance: boolean;
   readonly leaderCheckIntervalMs: number;
-  readonly keySampling: boolean;
-  readonly logLevel: LogLevel;
-  readonly shutdownTimeoutMs: number;
-  /** The id of this broker's Kubernetes pod. Undefined outside Kubernetes. */
-  readonly podId: string | undefined;
-  readonly retentionCheckIntervalMs: number;
   readonly cleaner: CleanerConfig;
   readonly connections: ConnectionConfig;
   readonly groups: GroupConfig;
@@ -114,27 +92,7 @@ export interface BrokerConfig extends MemoryBudgets {
   readonly links: LinkLimits;
   /** The internal topics for which an operator has turned off the protection against harmful changes. See protected-topics.ts. */
   readonly unprotectedTopics: readonly string[];
-  readonly diskMinFreeBytes: number;
-  readonly diskMinFreePercent: number;
-  readonly diskReserveBytes: number;
-  /** How long the files of a deleted replica are kept in the quarantine directory before they are removed for good. */
-  readonly deleteDelayMs: number;
-  readonly diskStallTimeoutMs: number;
   readonly balancer: BalancerConfig;
-  readonly catchUpBytesPerSecond: number;
-  readonly snapshotBytesPerSecond: number;
-  /** The combined limit for catch-up and snapshots. */
-  readonly throttledBytesPerSecond: number;
-  readonly scrubBytesPerSecond: number;
-  readonly scrubIntervalMs: number;
-  readonly raftElectionTimeoutMs: number;
-  readonly raftHeartbeatIntervalMs: number;
-  readonly walFileBytes: number;
-  readonly walFileCount: number;
-  readonly tailsMinReplicas: number;
-  readonly tailsMemoryBytes: number;
-  readonly tailsDiskBytes: number;
-  readonly metadataSegmentBytes: number;
   /** Defaults for settings that a topic does not override. */
   readonly topicDefaults: TopicConfig;
   readonly settings: readonly EffectiveSetting[];
@@ -169,7 +127,7 @@ function fromSettings(settings: readonly EffectiveSetting[], budgets: MemoryBudg
     }
   }
   if (problems.length > 0) throw new FlotillaError('INVALID_CONFIG', allOf(problems));
-  return assemble(new SettingValues(values), settings, budgets);
+  return assemble(values, settings, budgets);
 }
 
 /**
@@ -202,22 +160,10 @@ const SEGMENT_SHARE_OF_KEYS = 0.5;
  */
 const LARGEST_BATCH_SHARE = 0.5;
 
-/** Typed access to validated values. */
-class SettingValues {
-  readonly #values: ReadonlyMap<string, ConfigValue>;
-
-  constructor(values: ReadonlyMap<string, ConfigValue>) {
-    this.#values = values;
-  }
-
-  readonly number = (key: BrokerKey) => required(key, this.#values.get(key)) as number;
-  readonly optionalNumber = (key: BrokerKey) => this.#values.get(key) as number | undefined;
-  readonly text = (key: BrokerKey) => this.#values.get(key) as string | undefined;
-  readonly list = (key: BrokerKey) => (this.#values.get(key) as readonly string[] | undefined) ?? [];
-
-  readonly security: SecurityValues = (key, listener) => {
-    if (listener === undefined) return this.#values.get(key);
-    const own = [...this.#values].filter(([given]) => {
+function securityValuesOf(parsed: ParsedSettings): SecurityValues {
+  const read = (key: string, listener?: string): ConfigValue => {
+    if (listener === undefined) return parsed.get(key);
+    const own = [...parsed].filter(([given]) => {
       const setting = listenerSetting(given);
       return setting?.row.key === key && isSameListener(setting.listener, listener);
     });
@@ -226,151 +172,94 @@ class SettingValues {
     // Return an empty per-listener value as '', so that it overrides the general setting.
     return own.length === 0 ? undefined : (value ?? '');
   };
-
-  /** Reads a setting that Kafka offers in several units. The finest unit that is set wins. */
-  milliseconds(key: string): number {
-    for (const [unit, ms] of [
-      ['ms', 1],
-      ['minutes', 60_000],
-      ['hours', 3_600_000],
-    ] as const) {
-      const value = this.#values.get(`${key}.${unit}`) as number | undefined;
-      if (value !== undefined) return value < 0 ? -1 : value * ms;
-    }
-    throw new FlotillaError('INVALID_CONFIG', `Neither ${key}.ms nor ${key}.hours is set. Set one of them.`);
-  }
+  return read as SecurityValues;
 }
 
-function assemble(values: SettingValues, settings: readonly EffectiveSetting[], budgets: MemoryBudgets): BrokerConfig {
-  const { number, text, list } = values;
-  const isSet = (wanted: string) => settings.some(({ key, source }) => key === wanted && source !== 'default');
+/** Reads a setting that Kafka offers in several units. The finest unit that is set wins. */
+function millisecondsOf(parsed: ParsedSettings, key: string): number {
+  for (const [unit, ms] of Object.entries({ ms: 1, minutes: 60_000, hours: 3_600_000 })) {
+    const value = parsed.get(`${key}.${unit}`);
+    if (typeof value === 'number') return value < 0 ? -1 : value * ms;
+  }
+  throw new FlotillaError('INVALID_CONFIG', `Neither ${key}.ms nor ${key}.hours is set. Set one of them.`);
+}
+
+function assemble(parsed: ParsedSettings, settings: readonly EffectiveSetting[], budgets: MemoryBudgets): BrokerConfig {
+  const read = readerOf(brokerKeys, parsed);
+  const isSet = (wanted: BrokerKey) => settings.some(({ key, source }) => key === wanted && source !== 'default');
+  const cleaner = fieldsOf(generalKeys, parsed, 'cleaner.');
   return checkBrokerConfig(
     withOwnVoter({
-      nodeId: number('node.id') as BrokerId,
-      ...endpoints(values),
-      ...limitsAndIntervals(values),
-      roles: { broker: list('process.roles').includes('broker'), controller: list('process.roles').includes('controller') },
-      clusterId: text('cluster.id') as ClusterId | undefined,
-      dataDirectory: dataDirectory(list('log.dirs'), text('log.dir')),
-      rack: text('broker.rack') || undefined,
-      machine: parseMachine(text('broker.machine')),
-      podId: text('flotilla.pod.id') || undefined,
-      processes: parseProcesses(text('broker.processes')),
+      ...fieldsOf(generalKeys, parsed),
+      nodeId: required('node.id', read('node.id')) as BrokerId,
+      ...endpoints(parsed),
+      leaderCheckIntervalMs: read('leader.imbalance.check.interval.seconds') * 1000,
+      roles: { broker: read('process.roles').includes('broker'), controller: read('process.roles').includes('controller') },
+      clusterId: read('cluster.id') as ClusterId | undefined,
+      dataDirectory: dataDirectory(read('log.dirs') ?? [], read('log.dir')),
+      machine: parseMachine(read('broker.machine')),
+      processes: parseProcesses(read('broker.processes')),
       budgetScale: budgets.budgetScale,
       requestBudgetBytes: budgets.requestBudgetBytes,
-      balancer: balancerConfig(values, settings),
-      maxReplicas: number('flotilla.broker.replicas.max'),
-      numPartitions: number('num.partitions'),
-      defaultReplicationFactor: values.optionalNumber('default.replication.factor'),
-      autoCreateTopics: text('auto.create.topics.enable') === 'true',
-      logLevel: text('flotilla.log.level') as LogLevel,
-      leaderRebalance: text('auto.leader.rebalance.enable') === 'true',
-      keySampling: text('flotilla.key.sampling.enable') === 'true',
+      balancer: balancerConfig(parsed, isSet(BALANCER_MODE)),
+      maxReplicas: required('flotilla.broker.replicas.max', read('flotilla.broker.replicas.max')),
       cleaner: {
-        dedupeBufferBytes: number('log.cleaner.dedupe.buffer.size'),
-        maxDedupeBufferBytes: isSet('log.cleaner.dedupe.buffer.size') ? number('log.cleaner.dedupe.buffer.size') : FULL_DEDUPE_BUFFER_BYTES,
-        ioBytesPerSecond: number('log.cleaner.io.max.bytes.per.second'),
-        backoffMs: number('log.cleaner.backoff.ms'),
+        ...cleaner,
+        maxDedupeBufferBytes: isSet('log.cleaner.dedupe.buffer.size') ? cleaner.dedupeBufferBytes : FULL_DEDUPE_BUFFER_BYTES,
       },
-      connections: connectionConfig(number, list),
-      groups: groupConfig(number, text('group.consumer.migration.policy') ?? '', isSet('offsets.retention.minutes')),
-      queues: queueConfig(number, text),
-      http: httpConfig(values),
-      clientMetrics: clientMetricsConfig(number, text),
-      remote: remoteConfig(values),
-      store: storeConfig(text),
-      links: linkLimits(text, list),
-      unprotectedTopics: list('flotilla.unprotected.topics'),
-      transactions: transactionConfig(number),
-      topicDefaults: topicDefaults(values),
+      connections: connectionConfig(parsed),
+      groups: groupConfig(parsed, isSet('offsets.retention.minutes')),
+      queues: queueConfig(parsed),
+      http: httpConfig(parsed),
+      clientMetrics: fieldsOf(clientMetricsKeys, parsed),
+      remote: remoteConfig(parsed),
+      store: storeConfig(read),
+      links: linkLimits(parsed),
+      unprotectedTopics: read('flotilla.unprotected.topics') ?? [],
+      transactions: fieldsOf(transactionKeys, parsed),
+      topicDefaults: topicDefaults(parsed),
       settings,
     }),
   );
 }
 
 /** Returns the addresses of this broker's listeners and of the other brokers. */
-function endpoints({ text, list, security }: SettingValues) {
-  const listeners = list('listeners').map((item) => parseEndpoint('listeners', item));
+function endpoints(parsed: ParsedSettings) {
+  const read = readerOf(generalKeys, parsed);
+  const security = securityValuesOf(parsed);
+  const listeners = read('listeners').map((item) => parseEndpoint('listeners', item));
   const first = listeners[0];
   if (first === undefined) throw new FlotillaError('INVALID_CONFIG', 'listeners is empty. Set it to NAME://host:port.');
-  const advertised = list('advertised.listeners').map((item) => parseEndpoint('advertised.listeners', item));
-  const controllerListeners = list('controller.listener.names');
+  const advertised = read('advertised.listeners')?.map((item) => parseEndpoint('advertised.listeners', item)) ?? [];
+  const controllerListeners = read('controller.listener.names') ?? [];
   const ofBrokers = listeners.find(({ name }) => !controllerListeners.includes(name)) ?? first;
   return {
     listeners,
     advertisedListeners: advertised.length === 0 ? listeners : advertised,
     interBrokerListener:
-      text('inter.broker.listener.name') ?? listenerOfProtocol(security, listeners, controllerListeners) ?? ofBrokers.name,
+      read('inter.broker.listener.name') ?? listenerOfProtocol(security, listeners, controllerListeners) ?? ofBrokers.name,
     security: securityConfig(security, listeners),
     controllerListeners,
-    httpListener: parseHttpListener(text('flotilla.http.listener')),
-    httpProfiles: text('flotilla.http.profiles') as BrokerConfig['httpProfiles'],
-    voters: list('controller.quorum.voters').map(parseVoter),
-    bootstrapServers: list('controller.quorum.bootstrap.servers').map(parseServer),
-  };
-}
-
-function limitsAndIntervals({ number }: SettingValues) {
-  return {
-    requestTimeoutMs: number('request.timeout.ms'),
-    queuedMaxRequestBytes: number('queued.max.request.bytes'),
-    heartbeatIntervalMs: number('broker.heartbeat.interval.ms'),
-    sessionTimeoutMs: number('broker.session.timeout.ms'),
-    replaceAfterMs: number('broker.replace.after.ms'),
-    leaderCheckIntervalMs: number('leader.imbalance.check.interval.seconds') * 1000,
-    shutdownTimeoutMs: number('shutdown.timeout.ms'),
-    retentionCheckIntervalMs: number('log.retention.check.interval.ms'),
-    diskMinFreeBytes: number('flotilla.disk.free.min.bytes'),
-    diskMinFreePercent: number('flotilla.disk.free.min.percent'),
-    deleteDelayMs: number('log.segment.delete.delay.ms'),
-    diskReserveBytes: number('flotilla.disk.reserve.bytes'),
-    diskStallTimeoutMs: number('flotilla.disk.stall.timeout.ms'),
-    catchUpBytesPerSecond: number('flotilla.catch.up.bytes.per.second'),
-    snapshotBytesPerSecond: number('flotilla.snapshot.bytes.per.second'),
-    throttledBytesPerSecond: number('leader.replication.throttled.rate'),
-    scrubBytesPerSecond: number('flotilla.scrub.bytes.per.second'),
-    scrubIntervalMs: number('flotilla.scrub.interval.ms'),
-    raftElectionTimeoutMs: number('flotilla.raft.election.timeout.ms'),
-    raftHeartbeatIntervalMs: number('flotilla.raft.heartbeat.interval.ms'),
-    walFileBytes: number('flotilla.wal.file.bytes'),
-    walFileCount: number('flotilla.wal.file.count'),
-    tailsMinReplicas: number('flotilla.log.tails.min.replicas'),
-    tailsMemoryBytes: number('flotilla.log.tails.memory.bytes'),
-    tailsDiskBytes: number('flotilla.log.tails.disk.bytes'),
-    metadataSegmentBytes: number('metadata.log.segment.bytes'),
+    httpListener: parseHttpListener(read('flotilla.http.listener')),
+    voters: read('controller.quorum.voters')?.map(parseVoter) ?? [],
+    bootstrapServers: read('controller.quorum.bootstrap.servers')?.map(parseServer) ?? [],
   };
 }
 
 /** Returns the defaults for topic settings. */
-function topicDefaults(values: SettingValues): TopicConfig {
-  const { number, text, list } = values;
-  const largestBatchBytes = Math.floor(number('flotilla.wal.file.bytes') * LARGEST_BATCH_SHARE);
+function topicDefaults(parsed: ParsedSettings): TopicConfig {
+  const read = readerOf(generalKeys, parsed);
+  const largestBatchBytes = Math.floor(read('flotilla.wal.file.bytes') * LARGEST_BATCH_SHARE);
   return checkCompactionLags({
-    minInsyncReplicas: number('min.insync.replicas'),
-    maxMessageBytes: Math.min(number('message.max.bytes'), largestBatchBytes),
+    ...fieldsOf(brokerKeys, parsed, 'topic.'),
+    maxMessageBytes: Math.min(read('message.max.bytes'), largestBatchBytes),
     largestBatchBytes,
-    tiering: defaultTiering(values),
-    maxDecompressedMessageBytes: number('max.decompressed.message.bytes'),
-    segmentBytes: number('log.segment.bytes'),
-    segmentMs: values.milliseconds('log.roll'),
-    retentionMs: values.milliseconds('log.retention'),
-    retentionBytes: number('log.retention.bytes'),
-    retentionTopicBytes: number('log.retention.topic.bytes'),
-    deletes: list('log.cleanup.policy').includes('delete'),
-    compacts: list('log.cleanup.policy').includes('compact'),
-    compactedSegmentRecords: Math.floor(mapCapacity(number('log.cleaner.dedupe.buffer.size')) * SEGMENT_SHARE_OF_KEYS),
-    minCleanableRatio: number('log.cleaner.min.cleanable.ratio'),
-    minCompactionLagMs: number('log.cleaner.min.compaction.lag.ms'),
-    maxCompactionLagMs: number('log.cleaner.max.compaction.lag.ms'),
-    deleteRetentionMs: number('log.cleaner.delete.retention.ms'),
-    timestampType: text('log.message.timestamp.type') as TopicConfig['timestampType'],
-    timestampBeforeMaxMs: number('log.message.timestamp.before.max.ms'),
-    timestampAfterMaxMs: number('log.message.timestamp.after.max.ms'),
-    schemaValidation: text('flotilla.log.schema.validation') as TopicConfig['schemaValidation'],
-    isBackedUp: text('flotilla.log.backup.enable') === 'true',
-    jobIdWindowMs: number('flotilla.log.job.id.window.ms'),
-    maxJobIds: number('flotilla.log.job.id.max.count'),
-    takesDeadLetters: text('flotilla.log.deadletterqueue.group.enable') === 'true',
+    tiering: defaultTiering(parsed),
+    segmentMs: millisecondsOf(parsed, 'log.roll'),
+    retentionMs: millisecondsOf(parsed, 'log.retention'),
+    deletes: read('log.cleanup.policy').includes('delete'),
+    compacts: read('log.cleanup.policy').includes('compact'),
+    compactedSegmentRecords: Math.floor(mapCapacity(read('log.cleaner.dedupe.buffer.size')) * SEGMENT_SHARE_OF_KEYS),
   });
 }
 
@@ -438,7 +327,7 @@ function checkBrokerConfig(config: BrokerConfig): BrokerConfig {
   return config;
 }
 
-function required(key: BrokerKey, value: ConfigValue): ConfigValue {
+function required(key: BrokerKey, value: number | undefined): number {
   if (value === undefined)
     throw new FlotillaError('INVALID_CONFIG', `${key} is not set. Set it in the file, as ${environmentName(key)}, or with --set ${key}=….`);
   return value;

@@ -1,7 +1,9 @@
 /** Settings for clients' connections. */
-import type { ConfigKey } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
+import { fieldsOf, type ParsedSettings, readerOf } from './fields.ts';
+import type { ConfigKey } from './value.ts';
+import { INT32_MAX } from './value.ts';
+
 /**
  * The size of the largest request. The first byte of a request's 32-bit length is then at most 0x06, which distinguishes Kafka's protocol
  * from the other protocols on the same port.
@@ -12,6 +14,7 @@ const connectionLimit = { type: 'int', default: String(INT32_MAX), min: 0, max: 
 export const connectionKeys = [
   {
     key: 'socket.request.max.bytes',
+    field: 'maxRequestBytes',
     type: 'bytes',
     default: '100MiB',
     min: 1024,
@@ -22,6 +25,7 @@ export const connectionKeys = [
   },
   {
     key: 'connections.max.idle.ms',
+    field: 'maxIdleMs',
     type: 'duration',
     default: '10m',
     min: 1000,
@@ -31,11 +35,13 @@ export const connectionKeys = [
   },
   {
     key: 'max.connections',
+    field: 'max',
     ...connectionLimit,
     doc: 'Maximum number of connections from clients to the broker, in all protocols. Brokers, probes and administrators can connect beyond it. If the broker has separate listeners for brokers and for clients, only those for clients count.',
   },
   {
     key: 'max.connections.per.ip',
+    field: 'maxPerAddress',
     ...connectionLimit,
     doc: 'Maximum number of connections from one IP address. It covers the same connections as max.connections.',
   },
@@ -49,6 +55,7 @@ export const connectionKeys = [
   },
   {
     key: 'flotilla.kafka.memory.bytes',
+    field: 'memoryBytes',
     type: 'bytes',
     default: '256MiB',
     followsMemory: true,
@@ -58,6 +65,7 @@ export const connectionKeys = [
   },
   {
     key: 'flotilla.produce.max.batches.in.flight',
+    field: 'maxBatchesInFlight',
     type: 'int',
     default: '512',
     min: 1,
@@ -67,6 +75,7 @@ export const connectionKeys = [
   },
   {
     key: 'flotilla.produce.max.pause.ms',
+    field: 'maxPauseMs',
     type: 'duration',
     default: '500ms',
     min: 0,
@@ -77,33 +86,14 @@ export const connectionKeys = [
 ] as const satisfies readonly ConfigKey[];
 
 /** The broker's limits on client connections: their number (`max`), their idle time, and the size and memory of their requests. */
-export interface ConnectionConfig {
-  readonly maxRequestBytes: number;
-  readonly maxIdleMs: number;
-  readonly max: number;
-  readonly maxPerAddress: number;
-  /** The connection limits that override `maxPerAddress`, by address or host name. */
-  readonly maxByHost: ReadonlyMap<string, number>;
-  readonly memoryBytes: number;
-  readonly maxBatchesInFlight: number;
-  readonly maxPauseMs: number;
-}
+export type ConnectionConfig = ReturnType<typeof connectionConfig>;
 
-type Key = (typeof connectionKeys)[number]['key'];
-
-export function connectionConfig(number: (key: Key) => number, list: (key: Key) => readonly string[]): ConnectionConfig {
-  const overrides = list('max.connections.per.ip.overrides').map((entry): [string, number] => {
+export function connectionConfig(parsed: ParsedSettings) {
+  const entries = readerOf(connectionKeys, parsed)('max.connections.per.ip.overrides') ?? [];
+  const overrides = entries.map((entry): [string, number] => {
     const colon = entry.lastIndexOf(':');
     return [entry.slice(0, colon).trim(), Number(entry.slice(colon + 1))];
   });
-  return {
-    maxRequestBytes: number('socket.request.max.bytes'),
-    maxIdleMs: number('connections.max.idle.ms'),
-    max: number('max.connections'),
-    maxPerAddress: number('max.connections.per.ip'),
-    maxByHost: new Map(overrides),
-    memoryBytes: number('flotilla.kafka.memory.bytes'),
-    maxBatchesInFlight: number('flotilla.produce.max.batches.in.flight'),
-    maxPauseMs: number('flotilla.produce.max.pause.ms'),
-  };
+  const maxByHost: ReadonlyMap<string, number> = new Map(overrides);
+  return { ...fieldsOf(connectionKeys, parsed), maxByHost };
 }

@@ -8,9 +8,8 @@ import { probableName } from './names.ts';
 import { limitKeys } from './queue-limits.ts';
 import { type BoundedName, boundedNames, type QueueConfig, queueKeys } from './queues.ts';
 import { type StreamsGroupConfig, type StreamsName, streamsGroupKeys, streamsNames } from './streams-groups.ts';
-import { type ConfigKey, type ConfigValue, parseConfigValue } from './value.ts';
+import { type ConfigKey, type ConfigValue, INT32_MAX, parseConfigValue } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
 /** The limit on a value's length, which bounds the metadata. The longest legitimate value is a topic name. */
 const MAX_VALUE_LENGTH = 249;
 
@@ -24,6 +23,7 @@ export interface GroupSettingKey extends ConfigKey {
 
 const time = (standard: number | undefined, min: number) =>
   ({ type: 'duration', default: standard?.toString(), min, max: INT32_MAX, isBound: false }) as const;
+const isOnByDefault = { type: 'boolean', default: 'true', dynamic: true } as const;
 const choice = (...values: [string, string]) => ({ type: 'enum', default: values[0], values: values.toSorted(), dynamic: true }) as const;
 /** Defines a group setting that defaults to the broker setting with the same name and the prefix `group.`. */
 const inherited = (key: `share.${BoundedName}` | `streams.${StreamsName}`): GroupSettingKey => {
@@ -96,7 +96,7 @@ export const groupSettingKeys: readonly GroupSettingKey[] = [
   },
   inherited('share.partition.max.record.locks'),
   inherited('share.record.lock.duration.ms'),
-  { key: 'share.renew.acknowledge.enable', ...choice('true', 'false'), doc: 'Whether a worker may renew the lock of a record.' },
+  { key: 'share.renew.acknowledge.enable', ...isOnByDefault, doc: 'Whether a worker may renew the lock of a record.' },
   {
     key: 'share.retry.backoff.ms',
     ...time(0, 0),
@@ -123,7 +123,7 @@ export const groupSettingKeys: readonly GroupSettingKey[] = [
   },
   {
     key: 'errors.deadletterqueue.copy.record.enable',
-    ...choice('true', 'false'),
+    ...isOnByDefault,
     doc: "Whether a dead letter in that topic has the record's key, value and headers. Otherwise it only says where the record is.",
   },
   ...streamsNames.map((name) => inherited(`streams.${name}`)),

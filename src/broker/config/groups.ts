@@ -1,12 +1,14 @@
 /** Consumer group settings. Part of the table in keys.ts. */
-import { type StreamsGroupConfig, streamsGroupConfig, streamsGroupKeys } from './streams-groups.ts';
-import type { ConfigKey } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
+import { fieldsOf, type ParsedSettings, readerOf } from './fields.ts';
+import { streamsGroupConfig, streamsGroupKeys } from './streams-groups.ts';
+import type { ConfigKey } from './value.ts';
+import { INT32_MAX } from './value.ts';
 
 export const groupKeys = [
   {
     key: 'offsets.topic.num.partitions',
+    field: 'topicPartitions',
     type: 'int',
     default: '50',
     min: 1,
@@ -16,6 +18,7 @@ export const groupKeys = [
   },
   {
     key: 'offsets.topic.replication.factor',
+    field: 'topicReplicas',
     type: 'int',
     default: '3',
     min: 1,
@@ -35,6 +38,7 @@ export const groupKeys = [
   },
   {
     key: 'offsets.retention.check.interval.ms',
+    field: 'retentionCheckIntervalMs',
     type: 'duration',
     default: '10m',
     min: 1,
@@ -44,6 +48,7 @@ export const groupKeys = [
   },
   {
     key: 'offset.metadata.max.bytes',
+    field: 'maxMetadataBytes',
     type: 'bytes',
     default: '4KiB',
     min: 0,
@@ -53,6 +58,7 @@ export const groupKeys = [
   },
   {
     key: 'group.consumer.heartbeat.interval.ms',
+    field: 'heartbeatIntervalMs',
     type: 'duration',
     default: '2s',
     min: 10,
@@ -62,6 +68,7 @@ export const groupKeys = [
   },
   {
     key: 'group.consumer.session.timeout.ms',
+    field: 'sessionTimeoutMs',
     type: 'duration',
     default: '10s',
     min: 100,
@@ -71,6 +78,7 @@ export const groupKeys = [
   },
   {
     key: 'group.consumer.min.session.timeout.ms',
+    field: 'minSessionTimeoutMs',
     type: 'duration',
     default: '1s',
     min: 100,
@@ -80,6 +88,7 @@ export const groupKeys = [
   },
   {
     key: 'group.consumer.max.session.timeout.ms',
+    field: 'maxSessionTimeoutMs',
     type: 'duration',
     default: '30m',
     min: 100,
@@ -89,6 +98,7 @@ export const groupKeys = [
   },
   {
     key: 'group.consumer.max.size',
+    field: 'maxMembers',
     type: 'int',
     default: '20000',
     min: 1,
@@ -107,6 +117,7 @@ export const groupKeys = [
   },
   {
     key: 'group.min.session.timeout.ms',
+    field: 'classic.minSessionTimeoutMs',
     type: 'duration',
     default: '6s',
     min: 1,
@@ -116,6 +127,7 @@ export const groupKeys = [
   },
   {
     key: 'group.max.session.timeout.ms',
+    field: 'classic.maxSessionTimeoutMs',
     type: 'duration',
     default: '30m',
     min: 1,
@@ -125,6 +137,7 @@ export const groupKeys = [
   },
   {
     key: 'group.initial.rebalance.delay.ms',
+    field: 'classic.initialDelayMs',
     type: 'duration',
     default: '500ms',
     min: 0,
@@ -134,6 +147,7 @@ export const groupKeys = [
   },
   {
     key: 'group.max.size',
+    field: 'classic.maxMembers',
     type: 'int',
     default: String(INT32_MAX),
     min: 1,
@@ -145,58 +159,23 @@ export const groupKeys = [
   ...streamsGroupKeys,
 ] as const satisfies readonly ConfigKey[];
 
-/** Settings for members that use Kafka's classic protocol. Times are in milliseconds. */
-export interface ClassicGroupConfig {
-  readonly minSessionTimeoutMs: number;
-  readonly maxSessionTimeoutMs: number;
-  readonly initialDelayMs: number;
-  /** True if a classic group may not be converted to the new consumer protocol (KIP-848). `refusesDowngrade` forbids the reverse. */
-  readonly refusesUpgrade: boolean;
-  readonly refusesDowngrade: boolean;
-  readonly maxMembers: number;
-}
-
 /** The broker's settings for consumer groups. Times are in milliseconds. */
-export interface GroupConfig {
-  readonly topicPartitions: number;
-  readonly topicReplicas: number;
-  readonly offsetRetentionMs: number;
-  /** True if offsets stay beyond that time while their topic has records from it. An explicit offsets.retention.minutes turns it off. */
-  readonly keepsOffsetsWithRecords: boolean;
-  readonly retentionCheckIntervalMs: number;
-  readonly maxMetadataBytes: number;
-  readonly heartbeatIntervalMs: number;
-  readonly sessionTimeoutMs: number;
-  readonly minSessionTimeoutMs: number;
-  readonly maxSessionTimeoutMs: number;
-  readonly maxMembers: number;
-  readonly classic: ClassicGroupConfig;
-  readonly streams: StreamsGroupConfig;
-}
+export type GroupConfig = ReturnType<typeof groupConfig>;
+/** Settings for members that use Kafka's classic protocol. */
+export type ClassicGroupConfig = GroupConfig['classic'];
 
-export function groupConfig(
-  number: (key: (typeof groupKeys)[number]['key']) => number,
-  migrationPolicy: string,
-  isRetentionSet: boolean,
-): GroupConfig {
+export function groupConfig(parsed: ParsedSettings, isRetentionSet: boolean) {
+  const read = readerOf(groupKeys, parsed);
+  const migrationPolicy = read('group.consumer.migration.policy');
   return {
-    topicPartitions: number('offsets.topic.num.partitions'),
-    topicReplicas: number('offsets.topic.replication.factor'),
-    offsetRetentionMs: number('offsets.retention.minutes') * 60_000,
+    ...fieldsOf(groupKeys, parsed),
+    offsetRetentionMs: read('offsets.retention.minutes') * 60_000,
+    /** True if offsets stay beyond that time while their topic has records from it. */
     keepsOffsetsWithRecords: !isRetentionSet,
-    retentionCheckIntervalMs: number('offsets.retention.check.interval.ms'),
-    maxMetadataBytes: number('offset.metadata.max.bytes'),
-    heartbeatIntervalMs: number('group.consumer.heartbeat.interval.ms'),
-    sessionTimeoutMs: number('group.consumer.session.timeout.ms'),
-    minSessionTimeoutMs: number('group.consumer.min.session.timeout.ms'),
-    maxSessionTimeoutMs: number('group.consumer.max.session.timeout.ms'),
-    maxMembers: number('group.consumer.max.size'),
-    streams: streamsGroupConfig(number),
+    streams: streamsGroupConfig(parsed),
     classic: {
-      minSessionTimeoutMs: number('group.min.session.timeout.ms'),
-      maxSessionTimeoutMs: number('group.max.session.timeout.ms'),
-      initialDelayMs: number('group.initial.rebalance.delay.ms'),
-      maxMembers: number('group.max.size'),
+      ...fieldsOf(groupKeys, parsed, 'classic.'),
+      /** True if a classic group may not be converted to the new consumer protocol (KIP-848). `refusesDowngrade` forbids the reverse. */
       refusesUpgrade: migrationPolicy === 'downgrade' || migrationPolicy === 'disabled',
       refusesDowngrade: migrationPolicy === 'upgrade' || migrationPolicy === 'disabled',
     },

@@ -1,5 +1,7 @@
 /** The settings of the console, the REST API and the schema registry: part of the table in keys.ts. */
+
 import { FlotillaError } from '../../base/errors.ts';
+import { fieldsOf, type ParsedSettings, readerOf } from './fields.ts';
 import type { ConfigKey } from './value.ts';
 
 const switched = { type: 'enum', default: 'on', values: ['on', 'off'], dynamic: false } as const;
@@ -29,6 +31,7 @@ export const httpKeys = [
   },
   {
     key: 'flotilla.http.max.connections',
+    field: 'maxConnections',
     type: 'int',
     default: '1024',
     min: 64,
@@ -48,6 +51,7 @@ export const httpKeys = [
   },
   {
     key: 'flotilla.log.schema.validation',
+    field: 'topic.schemaValidation',
     type: 'enum',
     default: 'off',
     values: schemaValidations,
@@ -56,36 +60,21 @@ export const httpKeys = [
   },
 ] as const satisfies readonly ConfigKey[];
 
-type HttpKey = (typeof httpKeys)[number]['key'];
-
-/** The settings of the broker's HTTP services. The flags say whether the REST API, downloads and the schema registry are enabled. */
-export interface HttpConfig {
-  readonly hasApi: boolean;
-  /** The allowed origins in the form that browsers send: lower case, without a default port or a path. */
-  readonly allowedOrigins: readonly string[];
-  readonly allowedHosts: readonly string[];
-  readonly maxConnections: number;
-  readonly hasDownloads: boolean;
-  readonly hasRegistry: boolean;
-}
-
-/** Reads the validated value of an HTTP setting by its key. */
-interface HttpValues {
-  readonly number: (key: HttpKey) => number;
-  readonly text: (key: HttpKey) => string | undefined;
-  readonly list: (key: HttpKey) => readonly string[];
-}
+/** The settings of the broker's HTTP services. */
+export type HttpConfig = ReturnType<typeof httpConfig>;
 
 /** Builds the HTTP settings. Throws INVALID_CONFIG for a malformed origin or host. */
-export function httpConfig({ number, text, list }: HttpValues): HttpConfig {
-  const items = (key: HttpKey) => list(key).filter((item) => item !== '');
+export function httpConfig(parsed: ParsedSettings) {
+  const read = readerOf(httpKeys, parsed);
+  const filled = (items: readonly string[] = []) => items.filter((item) => item !== '');
   return {
-    hasApi: text('flotilla.http.api') === 'on',
-    allowedOrigins: items('flotilla.http.allowed.origins').map(parseOrigin),
-    allowedHosts: items('flotilla.http.allowed.hosts').map(parseHost),
-    maxConnections: number('flotilla.http.max.connections'),
-    hasDownloads: text('flotilla.http.downloads') === 'on',
-    hasRegistry: text('flotilla.schema.registry') === 'on',
+    ...fieldsOf(httpKeys, parsed),
+    hasApi: read('flotilla.http.api') === 'on',
+    /** In the form that browsers send: lower case, without a default port or a path. */
+    allowedOrigins: filled(read('flotilla.http.allowed.origins')).map(parseOrigin),
+    allowedHosts: filled(read('flotilla.http.allowed.hosts')).map(parseHost),
+    hasDownloads: read('flotilla.http.downloads') === 'on',
+    hasRegistry: read('flotilla.schema.registry') === 'on',
   };
 }
 

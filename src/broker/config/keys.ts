@@ -2,6 +2,8 @@
  * The table of broker settings. A key has Kafka's name if Kafka has the same setting. Flotilla's own keys begin with `flotilla.`. A
  * `dynamic` key can be set for the cluster or for one broker at run time, and is read at each use. The other keys come from the broker's
  * file, because the broker needs them before it has the metadata.
+ *
+ * A new setting needs only a row with a `field`. The broker's configuration then has that field, with the row's type.
  */
 
 import { balancerKeys } from './balancer.ts';
@@ -20,8 +22,8 @@ import { storageKeys } from './storage-keys.ts';
 import { storeKeys } from './store.ts';
 import { transactionKeys } from './transactions.ts';
 import type { ConfigKey } from './value.ts';
+import { INT32_MAX } from './value.ts';
 
-export const INT32_MAX = 2_147_483_647;
 const GIB = 2 ** 30;
 export const MIB = 1024 * 1024;
 export const MAX_BATCH_BYTES = 32 * MIB;
@@ -33,7 +35,8 @@ export const MAX_RECORD_BYTES = INT32_MAX - 8;
 /** Stands for "no limit", like Kafka's Long.MAX_VALUE. It is the largest integer that a number holds exactly. */
 export const UNBOUNDED = Number.MAX_SAFE_INTEGER;
 
-export const brokerKeys = [
+/** The settings that belong to no part with a table of its own. */
+export const generalKeys = [
   {
     key: 'node.id',
     type: 'int',
@@ -95,6 +98,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.http.profiles',
+    field: 'httpProfiles',
     type: 'enum',
     default: 'loopback',
     values: ['loopback', 'anywhere'],
@@ -125,6 +129,7 @@ export const brokerKeys = [
   },
   {
     key: 'broker.rack',
+    field: 'rack',
     type: 'string',
     default: undefined,
     dynamic: false,
@@ -134,6 +139,7 @@ export const brokerKeys = [
   ...processKeys,
   {
     key: 'num.partitions',
+    field: 'numPartitions',
     type: 'int',
     default: '1',
     min: 1,
@@ -143,6 +149,7 @@ export const brokerKeys = [
   },
   {
     key: 'default.replication.factor',
+    field: 'defaultReplicationFactor',
     type: 'int',
     default: undefined,
     min: 1,
@@ -152,14 +159,15 @@ export const brokerKeys = [
   },
   {
     key: 'auto.create.topics.enable',
-    type: 'enum',
+    field: 'autoCreateTopics',
+    type: 'boolean',
     default: 'true',
-    values: ['true', 'false'],
     dynamic: true,
     doc: "Whether a topic is created automatically when a Kafka client first uses it. Flotilla's SDK never creates topics automatically.",
   },
   {
     key: 'min.insync.replicas',
+    field: 'topic.minInsyncReplicas',
     type: 'int',
     default: '1',
     min: 1,
@@ -179,6 +187,7 @@ export const brokerKeys = [
   },
   {
     key: 'max.decompressed.message.bytes',
+    field: 'topic.maxDecompressedMessageBytes',
     type: 'bytes',
     default: String(MAX_RECORD_BYTES),
     min: 1,
@@ -188,6 +197,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.segment.bytes',
+    field: 'topic.segmentBytes',
     type: 'bytes',
     default: '1GiB',
     min: 14,
@@ -243,6 +253,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.retention.bytes',
+    field: 'topic.retentionBytes',
     type: 'bytes',
     default: '-1',
     min: -1,
@@ -251,6 +262,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.retention.topic.bytes',
+    field: 'topic.retentionTopicBytes',
     type: 'bytes',
     default: '-1',
     min: -1,
@@ -259,6 +271,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.retention.check.interval.ms',
+    field: 'retentionCheckIntervalMs',
     type: 'duration',
     default: '5m',
     min: 1,
@@ -268,6 +281,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.segment.delete.delay.ms',
+    field: 'deleteDelayMs',
     type: 'duration',
     default: '1m',
     min: 0,
@@ -285,6 +299,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.cleaner.min.cleanable.ratio',
+    field: 'topic.minCleanableRatio',
     type: 'number',
     default: '0.5',
     min: 0,
@@ -294,6 +309,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.cleaner.min.compaction.lag.ms',
+    field: 'topic.minCompactionLagMs',
     type: 'duration',
     default: '0',
     min: 0,
@@ -302,6 +318,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.cleaner.max.compaction.lag.ms',
+    field: 'topic.maxCompactionLagMs',
     type: 'duration',
     default: String(UNBOUNDED),
     min: 1,
@@ -310,6 +327,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.cleaner.delete.retention.ms',
+    field: 'topic.deleteRetentionMs',
     type: 'duration',
     default: '24h',
     min: 0,
@@ -318,6 +336,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.cleaner.dedupe.buffer.size',
+    field: 'cleaner.dedupeBufferBytes',
     type: 'bytes',
     default: `${FULL_DEDUPE_BUFFER_BYTES / MIB}MiB`,
     followsMemory: true,
@@ -328,6 +347,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.cleaner.io.max.bytes.per.second',
+    field: 'cleaner.ioBytesPerSecond',
     type: 'bytes',
     default: '32MiB',
     min: 1024,
@@ -337,6 +357,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.cleaner.backoff.ms',
+    field: 'cleaner.backoffMs',
     type: 'duration',
     default: '15s',
     min: 1,
@@ -346,6 +367,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.message.timestamp.type',
+    field: 'topic.timestampType',
     type: 'enum',
     default: 'CreateTime',
     values: ['CreateTime', 'LogAppendTime'],
@@ -354,6 +376,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.message.timestamp.before.max.ms',
+    field: 'topic.timestampBeforeMaxMs',
     type: 'duration',
     default: String(UNBOUNDED),
     min: 0,
@@ -362,6 +385,7 @@ export const brokerKeys = [
   },
   {
     key: 'log.message.timestamp.after.max.ms',
+    field: 'topic.timestampAfterMaxMs',
     type: 'duration',
     default: '1h',
     min: 0,
@@ -370,6 +394,7 @@ export const brokerKeys = [
   },
   {
     key: 'request.timeout.ms',
+    field: 'requestTimeoutMs',
     type: 'duration',
     default: '30s',
     min: 1,
@@ -379,6 +404,7 @@ export const brokerKeys = [
   },
   {
     key: 'queued.max.request.bytes',
+    field: 'queuedMaxRequestBytes',
     type: 'bytes',
     default: '64MiB',
     min: MIB,
@@ -388,6 +414,7 @@ export const brokerKeys = [
   },
   {
     key: 'broker.heartbeat.interval.ms',
+    field: 'heartbeatIntervalMs',
     type: 'duration',
     default: '500ms',
     min: 10,
@@ -397,6 +424,7 @@ export const brokerKeys = [
   },
   {
     key: 'broker.session.timeout.ms',
+    field: 'sessionTimeoutMs',
     type: 'duration',
     default: '3s',
     min: 100,
@@ -406,6 +434,7 @@ export const brokerKeys = [
   },
   {
     key: 'broker.replace.after.ms',
+    field: 'replaceAfterMs',
     type: 'duration',
     default: '10m',
     min: -1,
@@ -415,9 +444,9 @@ export const brokerKeys = [
   },
   {
     key: 'auto.leader.rebalance.enable',
-    type: 'enum',
+    field: 'leaderRebalance',
+    type: 'boolean',
     default: 'true',
-    values: ['true', 'false'],
     dynamic: true,
     doc: 'Whether the controller moves leadership back to preferred leaders, and picks new preferred leaders if leadership is unbalanced by partition count or by measured load.',
   },
@@ -432,14 +461,15 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.key.sampling.enable',
-    type: 'enum',
+    field: 'keySampling',
+    type: 'boolean',
     default: 'true',
-    values: ['true', 'false'],
     dynamic: true,
     doc: 'Whether the broker samples produced records to find the hot keys of a partition. Users who may read a topic can see the first 64 bytes of those keys.',
   },
   {
     key: 'flotilla.log.level',
+    field: 'logLevel',
     type: 'enum',
     default: 'info',
     values: ['debug', 'info', 'warn', 'error'],
@@ -448,6 +478,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.pod.id',
+    field: 'podId',
     type: 'string',
     default: undefined,
     dynamic: false,
@@ -455,6 +486,7 @@ export const brokerKeys = [
   },
   {
     key: 'shutdown.timeout.ms',
+    field: 'shutdownTimeoutMs',
     type: 'duration',
     default: '10s',
     min: 100,
@@ -464,6 +496,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.raft.election.timeout.ms',
+    field: 'raftElectionTimeoutMs',
     type: 'duration',
     default: '1s',
     min: 50,
@@ -473,6 +506,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.raft.heartbeat.interval.ms',
+    field: 'raftHeartbeatIntervalMs',
     type: 'duration',
     default: '100ms',
     min: 10,
@@ -482,6 +516,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.catch.up.bytes.per.second',
+    field: 'catchUpBytesPerSecond',
     type: 'bytes',
     default: '128MiB',
     min: MIB,
@@ -491,6 +526,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.scrub.bytes.per.second',
+    field: 'scrubBytesPerSecond',
     type: 'bytes',
     default: '16MiB',
     min: 1024,
@@ -500,6 +536,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.scrub.interval.ms',
+    field: 'scrubIntervalMs',
     type: 'duration',
     default: '7d',
     min: 0,
@@ -509,6 +546,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.snapshot.bytes.per.second',
+    field: 'snapshotBytesPerSecond',
     type: 'bytes',
     default: '1GiB',
     min: MIB,
@@ -518,6 +556,7 @@ export const brokerKeys = [
   },
   {
     key: 'leader.replication.throttled.rate',
+    field: 'throttledBytesPerSecond',
     type: 'bytes',
     default: String(UNBOUNDED),
     min: MIB,
@@ -526,6 +565,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.disk.free.min.bytes',
+    field: 'diskMinFreeBytes',
     type: 'bytes',
     default: '256MiB',
     min: 0,
@@ -534,6 +574,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.disk.free.min.percent',
+    field: 'diskMinFreePercent',
     type: 'int',
     default: '1',
     min: 0,
@@ -543,6 +584,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.disk.reserve.bytes',
+    field: 'diskReserveBytes',
     type: 'bytes',
     default: '64MiB',
     min: 0,
@@ -552,6 +594,7 @@ export const brokerKeys = [
   },
   {
     key: 'flotilla.disk.stall.timeout.ms',
+    field: 'diskStallTimeoutMs',
     type: 'duration',
     default: '20s',
     min: 3_000,
@@ -559,9 +602,13 @@ export const brokerKeys = [
     dynamic: true,
     doc: 'How long one sync of the write-ahead log may take before the broker exits. After 2 seconds, leadership already moves to brokers with responsive disks.',
   },
-  ...balancerKeys,
   ...memoryKeys,
   ...storageKeys,
+] as const satisfies readonly ConfigKey[];
+
+export const brokerKeys = [
+  ...generalKeys,
+  ...balancerKeys,
   ...remoteKeys,
   ...storeKeys,
   ...connectionKeys,

@@ -2,7 +2,9 @@
  * Limits on the broker's files and cloud identity that links may use. They can be set only in the broker's file, because whoever may create
  * a link also chooses where it connects.
  */
+
 import type { AwsLimits } from '../../contracts/aws-limits.ts';
+import { type ParsedSettings, readerOf } from './fields.ts';
 import type { ConfigKey } from './value.ts';
 
 export const linkLimitKeys = [
@@ -15,8 +17,7 @@ export const linkLimitKeys = [
   },
   {
     key: 'flotilla.link.aws.allow.identity',
-    type: 'enum',
-    values: ['true', 'false'],
+    type: 'boolean',
     default: 'false',
     dynamic: false,
     doc: "Whether a link without an access key may log in to MSK with this broker's own identity in AWS.",
@@ -37,21 +38,15 @@ export const linkLimitKeys = [
   },
 ] as const satisfies readonly ConfigKey[];
 
-type Key = (typeof linkLimitKeys)[number]['key'];
-
 /** Which of the broker's secret files and AWS identities a cluster link may use. */
-export interface LinkLimits {
-  readonly secretsDirectory: string | undefined;
-  readonly aws: AwsLimits;
-}
+export type LinkLimits = ReturnType<typeof linkLimits>;
 
-export function linkLimits(text: (key: Key) => string | undefined, list: (key: Key) => readonly string[]): LinkLimits {
-  return {
-    secretsDirectory: text('flotilla.link.secrets.dir'),
-    aws: {
-      allowsIdentity: text('flotilla.link.aws.allow.identity') === 'true',
-      roles: list('flotilla.link.aws.allowed.roles'),
-      endpoints: list('flotilla.link.aws.allowed.endpoints'),
-    },
+export function linkLimits(parsed: ParsedSettings) {
+  const read = readerOf(linkLimitKeys, parsed);
+  const aws: AwsLimits = {
+    allowsIdentity: read('flotilla.link.aws.allow.identity'),
+    roles: read('flotilla.link.aws.allowed.roles') ?? [],
+    endpoints: read('flotilla.link.aws.allowed.endpoints') ?? [],
   };
+  return { secretsDirectory: read('flotilla.link.secrets.dir'), aws };
 }

@@ -11,7 +11,7 @@ import { type NameFilter, parseNameFilter } from './name-filter.ts';
 import { type ConfigKey, parseOwnValue } from './value.ts';
 import { isVendorTopic } from './vendor-topics.ts';
 
-const flag = (on: boolean) => ({ type: 'enum', values: ['true', 'false'], default: String(on), dynamic: true }) as const;
+const flag = (on: boolean) => ({ type: 'boolean', default: String(on), dynamic: true }) as const;
 const interval = (text: string) => ({ type: 'duration', default: text, min: 100, max: 86_400_000, dynamic: true }) as const;
 const text = (fallback?: string) => ({ type: 'string', default: fallback, dynamic: true }) as const;
 
@@ -132,7 +132,7 @@ function parse(configs: ReadonlyMap<string, string>): LinkSettings {
     const given = configs.get(key) ?? row.default;
     return (given === undefined ? undefined : parseOwnValue(row, given)) as T;
   };
-  const isOn = (key: LinkKey) => value<string>(key) === 'true';
+  const isOn = (key: LinkKey) => value<boolean>(key);
   const filter = (key: LinkKey) => parseNameFilter(key, value<string | undefined>(key) ?? '');
   const prefix = value<string | undefined>('cluster.link.prefix') ?? '';
   if (!/^(?!__)[\w.-]{0,64}$/.test(prefix))

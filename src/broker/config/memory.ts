@@ -2,12 +2,12 @@
  * Fits a broker's memory budgets to the memory that it may use. Each budget has a full size, and all of them shrink by one factor. A
  * single factor keeps their proportions, on which backpressure relies: producers wait before Raft refuses or drops anything.
  */
+
 import { FULL_BUDGET_BYTES } from '../../base/budget.ts';
-import { type ConfigKey, parseConfigValue } from './value.ts';
+import { type ConfigKey, INT32_MAX, parseConfigValue } from './value.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
-const INT32_MAX = 2_147_483_647;
 
 /** The memory that one broker process may use. */
 export interface MemoryLimits {

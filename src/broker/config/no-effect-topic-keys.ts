@@ -2,9 +2,10 @@
  * Kafka topic settings that have no effect in Flotilla. Clients and connectors create topics with them, so they are validated as in Kafka,
  * stored, and reported with the other settings. Based on Kafka 4.4 (LogConfig).
  */
-import type { ConfigKey } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
+import type { ConfigKey } from './value.ts';
+import { INT32_MAX } from './value.ts';
+
 const NO_BOUND = String(Number.MAX_SAFE_INTEGER);
 
 /** A topic setting that has no effect. */

@@ -24,9 +24,8 @@ export const limitKeys: readonly ConfigKey[] = [
   },
   {
     key: 'share.paused',
-    type: 'enum',
+    type: 'boolean',
     default: 'false',
-    values: ['false', 'true'],
     dynamic: true,
     doc: 'Whether the group hands out no records. Workers can still finish those that they hold.',
   },
@@ -40,7 +39,7 @@ export interface QueueLimits {
 
 /** Reads a group's limits from its settings. Returns undefined if it has none and is not paused. */
 export function queueLimits(value: (key: string) => ConfigValue): QueueLimits | undefined {
-  const isPaused = value('share.paused') === 'true';
+  const isPaused = value('share.paused') === true;
   const concurrency = value('share.max.concurrency') as number | undefined;
   const recordsPerSecond = value('share.max.records.per.second') as number | undefined;
   return isPaused || concurrency !== undefined || recordsPerSecond !== undefined ? { isPaused, concurrency, recordsPerSecond } : undefined;

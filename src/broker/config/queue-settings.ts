@@ -79,7 +79,7 @@ function combineSettings(config: QueueConfig, settings: ReadonlyMap<string, stri
     heartbeatIntervalMs: Math.min(within('heartbeat.interval.ms'), Math.ceil(sessionTimeoutMs / 3)),
     start: reset === undefined || reset === 'earliest' || reset === 'latest' ? reset : durationOfReset(reset),
     isolation: value('share.isolation.level') as QueueSettings['isolation'],
-    mayRenew: value('share.renew.acknowledge.enable') === 'true',
+    mayRenew: value('share.renew.acknowledge.enable') === true,
     isOrdered: value('share.ordering') === 'key',
     limits: queueLimits(value),
     backoff: {
@@ -89,7 +89,7 @@ function combineSettings(config: QueueConfig, settings: ReadonlyMap<string, stri
     },
     hasBackoff: settings.has('share.retry.backoff.ms'),
     deadLetterTopic: ((value('errors.deadletterqueue.topic.name') as string | undefined) ?? '').trim(),
-    copiesRecords: value('errors.deadletterqueue.copy.record.enable') === 'true',
+    copiesRecords: value('errors.deadletterqueue.copy.record.enable') === true,
   };
 }
 

@@ -1,8 +1,9 @@
 /** The settings of queues, which Kafka calls share groups. Part of the table in keys.ts. */
-import { type BoundedSetting, boundedKeys, boundedValues } from './bounded-keys.ts';
-import type { ConfigKey } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
+import { type BoundedSetting, boundedKeys, boundedValues } from './bounded-keys.ts';
+import { fieldsOf, type ParsedSettings, readerOf } from './fields.ts';
+import type { ConfigKey } from './value.ts';
+import { INT32_MAX } from './value.ts';
 
 export const queueKeys = [
   ...boundedKeys('share', 'record.lock.duration.ms', {
@@ -37,6 +38,7 @@ export const queueKeys = [
   }),
   {
     key: 'group.share.partition.max.waiting.records',
+    field: 'maxWaiting',
     type: 'int',
     default: '4000000',
     min: 1000,
@@ -47,6 +49,7 @@ export const queueKeys = [
   },
   {
     key: 'group.share.max.size',
+    field: 'maxMembers',
     type: 'int',
     default: '20000',
     min: 1,
@@ -57,6 +60,7 @@ export const queueKeys = [
   },
   {
     key: 'group.share.max.share.sessions',
+    field: 'maxSessions',
     type: 'int',
     default: '20000',
     min: 1,
@@ -67,9 +71,9 @@ export const queueKeys = [
   },
   {
     key: 'group.share.expire.unfinished',
-    type: 'enum',
+    field: 'expiresUnfinished',
+    type: 'boolean',
     default: 'false',
-    values: ['true', 'false'],
     dynamic: true,
     doc: 'Whether a queue that has had no worker for offsets.retention.minutes expires even if it has unfinished jobs. That discards its retries, its dead letters and the delayed jobs that it has read, and retention no longer waits for it.',
   },
@@ -82,6 +86,7 @@ export const queueKeys = [
   },
   {
     key: 'flotilla.log.job.id.window.ms',
+    field: 'topic.jobIdWindowMs',
     type: 'duration',
     default: '300000',
     min: 0,
@@ -90,6 +95,7 @@ export const queueKeys = [
   },
   {
     key: 'flotilla.log.job.id.max.count',
+    field: 'topic.maxJobIds',
     type: 'int',
     default: '4000000',
     min: 1,
@@ -99,9 +105,9 @@ export const queueKeys = [
   },
   {
     key: 'flotilla.log.deadletterqueue.group.enable',
-    type: 'enum',
+    field: 'topic.takesDeadLetters',
+    type: 'boolean',
     default: 'false',
-    values: ['true', 'false'],
     dynamic: true,
     doc: 'Whether queues may write dead letters to a topic. The broker writes them with its own rights.',
   },
@@ -119,25 +125,14 @@ export const boundedNames = [
 export type BoundedName = (typeof boundedNames)[number];
 
 /** The broker's settings for queues (Kafka's share groups). */
-export interface QueueConfig {
-  /** The default, minimum and maximum of each setting that a group may override. */
-  readonly bounded: Readonly<Record<BoundedName, BoundedSetting>>;
-  readonly maxWaiting: number;
-  readonly maxMembers: number;
-  readonly maxSessions: number;
-  readonly deadLetterPrefix: string;
-  readonly expiresUnfinished: boolean;
-}
+export type QueueConfig = ReturnType<typeof queueConfig>;
 
-type QueueKey = (typeof queueKeys)[number]['key'];
-
-export function queueConfig(number: (key: QueueKey) => number, text: (key: QueueKey) => string | undefined): QueueConfig {
+export function queueConfig(parsed: ParsedSettings) {
+  const bounded = Object.fromEntries(boundedNames.map((name) => [name, boundedValues('share', name, parsed)]));
   return {
-    bounded: Object.fromEntries(boundedNames.map((name) => [name, boundedValues('share', name, number)])) as QueueConfig['bounded'],
-    maxWaiting: number('group.share.partition.max.waiting.records'),
-    maxMembers: number('group.share.max.size'),
-    maxSessions: number('group.share.max.share.sessions'),
-    deadLetterPrefix: text('errors.deadletterqueue.topic.name.prefix') ?? '',
-    expiresUnfinished: text('group.share.expire.unfinished') === 'true',
+    ...fieldsOf(queueKeys, parsed),
+    /** The default, minimum and maximum of each setting that a group may override. */
+    bounded: bounded as Readonly<Record<BoundedName, BoundedSetting>>,
+    deadLetterPrefix: readerOf(queueKeys, parsed)('errors.deadletterqueue.topic.name.prefix') ?? '',
   };
 }

@@ -1,12 +1,14 @@
 /** The settings for tiered storage and backups: part of the table in keys.ts. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import { quoted } from '../../base/format-value.ts';
 import { isUuid } from '../../base/ids.ts';
 import { parseStoreUrl } from '../../base/store-url.ts';
-import { type KeepRule, parseKeepRules } from './keep-rules.ts';
+import { fieldsOf, type ParsedSettings, readerOf } from './fields.ts';
+import { parseKeepRules } from './keep-rules.ts';
 import type { ConfigKey, ConfigValue } from './value.ts';
+import { INT32_MAX } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
 const MIB = 1024 * 1024;
 
 export const remoteKeys = [
@@ -19,6 +21,7 @@ export const remoteKeys = [
   },
   {
     key: 'flotilla.remote.storage.timeout.ms',
+    field: 'timeoutMs',
     type: 'duration',
     default: '30s',
     min: 100,
@@ -35,14 +38,15 @@ export const remoteKeys = [
   },
   {
     key: 'flotilla.remote.storage.copy.restored',
-    type: 'enum',
+    field: 'copiesOldStores',
+    type: 'boolean',
     default: 'false',
-    values: ['true', 'false'],
     dynamic: true,
     doc: "Whether a restored cluster copies the old cluster's records into its own store. `cluster restore` sets it to true, or with --in-place to false.",
   },
   {
     key: 'flotilla.remote.segment.bytes',
+    field: 'segmentBytes',
     type: 'bytes',
     default: '8MiB',
     min: 1024,
@@ -52,6 +56,7 @@ export const remoteKeys = [
   },
   {
     key: 'flotilla.remote.segment.ms',
+    field: 'segmentMs',
     type: 'duration',
     default: '1h',
     min: 1,
@@ -60,6 +65,7 @@ export const remoteKeys = [
   },
   {
     key: 'flotilla.remote.cache.bytes',
+    field: 'cacheBytes',
     type: 'bytes',
     default: '64MiB',
     followsMemory: true,
@@ -69,6 +75,7 @@ export const remoteKeys = [
   },
   {
     key: 'flotilla.remote.delete.delay.ms',
+    field: 'deleteDelayMs',
     type: 'duration',
     default: '3d',
     min: 1000,
@@ -77,6 +84,7 @@ export const remoteKeys = [
   },
   {
     key: 'flotilla.remote.audit.interval.ms',
+    field: 'auditIntervalMs',
     type: 'duration',
     default: '1d',
     min: 0,
@@ -85,6 +93,7 @@ export const remoteKeys = [
   },
   {
     key: 'remote.log.manager.task.interval.ms',
+    field: 'taskIntervalMs',
     type: 'duration',
     default: '1s',
     min: 1,
@@ -94,6 +103,7 @@ export const remoteKeys = [
   },
   {
     key: 'remote.log.manager.copier.thread.pool.size',
+    field: 'concurrentUploads',
     type: 'int',
     default: '4',
     followsMemory: true,
@@ -104,6 +114,7 @@ export const remoteKeys = [
   },
   {
     key: 'remote.log.manager.copy.max.bytes.per.second',
+    field: 'uploadBytesPerSecond',
     type: 'bytes',
     default: '9007199254740991',
     min: 1,
@@ -112,6 +123,7 @@ export const remoteKeys = [
   },
   {
     key: 'remote.log.manager.fetch.max.bytes.per.second',
+    field: 'downloadBytesPerSecond',
     type: 'bytes',
     default: '9007199254740991',
     min: 1,
@@ -120,6 +132,7 @@ export const remoteKeys = [
   },
   {
     key: 'flotilla.backup.interval.ms',
+    field: 'backupIntervalMs',
     type: 'duration',
     default: '0',
     min: 0,
@@ -129,9 +142,9 @@ export const remoteKeys = [
   },
   {
     key: 'flotilla.log.backup.enable',
-    type: 'enum',
+    field: 'topic.isBackedUp',
+    type: 'boolean',
     default: 'true',
-    values: ['true', 'false'],
     dynamic: true,
     doc: "Whether backups have a topic's records. If not, a restore creates the topic empty. Flotilla's own topics are always backed up.",
   },
@@ -144,30 +157,31 @@ export const remoteKeys = [
   },
   {
     key: 'flotilla.log.remote.storage.enable',
-    type: 'enum',
+    field: 'tiering.isEnabled',
+    type: 'boolean',
     default: 'false',
-    values: ['true', 'false'],
     dynamic: true,
     doc: 'Whether old records move to the store. Compacted topics stay on the disks.',
   },
   {
     key: 'flotilla.log.remote.copy.disable',
-    type: 'enum',
+    field: 'tiering.isCopyDisabled',
+    type: 'boolean',
     default: 'false',
-    values: ['true', 'false'],
     dynamic: true,
     doc: 'Whether no more records move to the store. Those that are there stay readable.',
   },
   {
     key: 'flotilla.log.remote.delete.on.disable',
-    type: 'enum',
+    field: 'tiering.deletesOnDisable',
+    type: 'boolean',
     default: 'false',
-    values: ['true', 'false'],
     dynamic: true,
     doc: 'Whether the records that are only in the store are deleted when a topic sets remote.storage.enable=false.',
   },
   {
     key: 'log.local.retention.ms',
+    field: 'tiering.localRetentionMs',
     type: 'duration',
     default: '-2',
     min: -2,
@@ -176,6 +190,7 @@ export const remoteKeys = [
   },
   {
     key: 'log.local.retention.bytes',
+    field: 'tiering.localRetentionBytes',
     type: 'bytes',
     default: '-2',
     min: -2,
@@ -184,6 +199,7 @@ export const remoteKeys = [
   },
   {
     key: 'log.remote.copy.lag.ms',
+    field: 'tiering.copyLagMs',
     type: 'duration',
     default: '0',
     min: -1,
@@ -192,6 +208,7 @@ export const remoteKeys = [
   },
   {
     key: 'log.remote.copy.lag.bytes',
+    field: 'tiering.copyLagBytes',
     type: 'bytes',
     default: '-1',
     min: -1,
@@ -200,52 +217,16 @@ export const remoteKeys = [
   },
 ] as const satisfies readonly ConfigKey[];
 
-type RemoteKey = (typeof remoteKeys)[number]['key'];
-
 /** The topic settings for tiered storage, each with the broker setting that is its default. Part of the table in topic-keys.ts. */
 export const tieringKeys = [
-  { broker: 'flotilla.log.remote.storage.enable', key: 'remote.storage.enable', type: 'enum', values: ['true', 'false'] },
-  { broker: 'flotilla.log.remote.copy.disable', key: 'remote.log.copy.disable', type: 'enum', values: ['true', 'false'] },
-  { broker: 'flotilla.log.remote.delete.on.disable', key: 'remote.log.delete.on.disable', type: 'enum', values: ['true', 'false'] },
+  { broker: 'flotilla.log.remote.storage.enable', key: 'remote.storage.enable', type: 'boolean' },
+  { broker: 'flotilla.log.remote.copy.disable', key: 'remote.log.copy.disable', type: 'boolean' },
+  { broker: 'flotilla.log.remote.delete.on.disable', key: 'remote.log.delete.on.disable', type: 'boolean' },
   { broker: 'log.local.retention.ms', key: 'local.retention.ms', type: 'duration', min: -2 },
   { broker: 'log.local.retention.bytes', key: 'local.retention.bytes', type: 'bytes', min: -2 },
   { broker: 'log.remote.copy.lag.ms', key: 'remote.copy.lag.ms', type: 'duration', min: -1 },
   { broker: 'log.remote.copy.lag.bytes', key: 'remote.copy.lag.bytes', type: 'bytes', min: -1 },
 ] as const;
-
-/** A broker's settings for tiered storage and backups. Sizes are in bytes and times in milliseconds. */
-export interface RemoteConfig {
-  /** flotilla.remote.storage.url, without a slash at its end. Undefined if the broker has no store. */
-  readonly url: string | undefined;
-  /** How long one request to the store may take (flotilla.remote.storage.timeout.ms). */
-  readonly timeoutMs: number;
-  /** flotilla.remote.storage.adopted.clusters: the clusters that this one was restored from, and whose expired objects it may delete. */
-  readonly adoptedClusters: readonly string[];
-  /** True if the objects of a cluster that this one was restored from are copied (flotilla.remote.storage.copy.restored). */
-  readonly copiesOldStores: boolean;
-  /** The target size of an object with records (flotilla.remote.segment.bytes). */
-  readonly segmentBytes: number;
-  /** flotilla.remote.segment.ms: the longest that a record waits for its upload. */
-  readonly segmentMs: number;
-  /** The memory for records that are read from the store (flotilla.remote.cache.bytes). */
-  readonly cacheBytes: number;
-  /** How long the store keeps backups, deleted topics and expired records (flotilla.remote.delete.delay.ms). */
-  readonly deleteDelayMs: number;
-  /** How often a leader checks that the store has all its objects (flotilla.remote.audit.interval.ms). 0 means never. */
-  readonly auditIntervalMs: number;
-  /** How often the broker looks for records to upload (remote.log.manager.task.interval.ms). */
-  readonly taskIntervalMs: number;
-  /** remote.log.manager.copier.thread.pool.size */
-  readonly concurrentUploads: number;
-  /** remote.log.manager.copy.max.bytes.per.second */
-  readonly uploadBytesPerSecond: number;
-  /** remote.log.manager.fetch.max.bytes.per.second */
-  readonly downloadBytesPerSecond: number;
-  /** flotilla.backup.interval.ms. 0 means no backups. */
-  readonly backupIntervalMs: number;
-  /** Which backups stay longer than the delete delay (flotilla.backup.keep). */
-  readonly keepRules: readonly KeepRule[];
-}
 
 /** A topic's settings for tiered storage. A negative local limit means that only the limit of the whole log applies. */
 export interface TieringConfig {
@@ -266,16 +247,8 @@ export interface TieringConfig {
   readonly copyLagBytes: number;
 }
 
-/** Reads the validated value of a tiered storage or backup setting by its key. */
-interface RemoteValues {
-  readonly number: (key: RemoteKey) => number;
-  readonly text: (key: RemoteKey) => string | undefined;
-  readonly list: (key: RemoteKey) => readonly string[];
-}
-
 /** Returns the URL in its normal form. Throws INVALID_CONFIG. */
-export function storeUrlOf(text: RemoteValues['text']): string | undefined {
-  const given = text('flotilla.remote.storage.url');
+export function storeUrlOf(given: string | undefined): string | undefined {
   return given === undefined ? undefined : parseStoreUrl(given, 'flotilla.remote.storage.url').url;
 }
 
@@ -289,46 +262,31 @@ function parseAdoptedCluster(given: string): string {
   );
 }
 
-export function remoteConfig({ number, text, list }: RemoteValues): RemoteConfig {
+/** A broker's settings for tiered storage and backups. Sizes are in bytes and times in milliseconds. */
+export type RemoteConfig = ReturnType<typeof remoteConfig>;
+
+export function remoteConfig(parsed: ParsedSettings) {
+  const read = readerOf(remoteKeys, parsed);
   return {
-    url: storeUrlOf(text),
-    timeoutMs: number('flotilla.remote.storage.timeout.ms'),
-    adoptedClusters: list('flotilla.remote.storage.adopted.clusters').map(parseAdoptedCluster),
-    copiesOldStores: text('flotilla.remote.storage.copy.restored') === 'true',
-    segmentBytes: number('flotilla.remote.segment.bytes'),
-    segmentMs: number('flotilla.remote.segment.ms'),
-    cacheBytes: number('flotilla.remote.cache.bytes'),
-    deleteDelayMs: number('flotilla.remote.delete.delay.ms'),
-    auditIntervalMs: number('flotilla.remote.audit.interval.ms'),
-    taskIntervalMs: number('remote.log.manager.task.interval.ms'),
-    concurrentUploads: number('remote.log.manager.copier.thread.pool.size'),
-    uploadBytesPerSecond: number('remote.log.manager.copy.max.bytes.per.second'),
-    downloadBytesPerSecond: number('remote.log.manager.fetch.max.bytes.per.second'),
-    backupIntervalMs: number('flotilla.backup.interval.ms'),
-    keepRules: parseKeepRules(list('flotilla.backup.keep')),
+    ...fieldsOf(remoteKeys, parsed),
+    /** Without a slash at its end. Undefined if the broker has no store. */
+    url: storeUrlOf(read('flotilla.remote.storage.url')),
+    adoptedClusters: read('flotilla.remote.storage.adopted.clusters').map(parseAdoptedCluster),
+    keepRules: parseKeepRules(read('flotilla.backup.keep')),
   };
 }
 
-export function defaultTiering({ number, text }: RemoteValues): TieringConfig {
-  return {
-    isEnabled: text('flotilla.log.remote.storage.enable') === 'true',
-    isTurnedOff: false,
-    isCopyDisabled: text('flotilla.log.remote.copy.disable') === 'true',
-    deletesOnDisable: text('flotilla.log.remote.delete.on.disable') === 'true',
-    localRetentionMs: number('log.local.retention.ms'),
-    localRetentionBytes: number('log.local.retention.bytes'),
-    copyLagMs: number('log.remote.copy.lag.ms'),
-    copyLagBytes: number('log.remote.copy.lag.bytes'),
-  };
+export function defaultTiering(parsed: ParsedSettings): TieringConfig {
+  return { ...fieldsOf(remoteKeys, parsed, 'tiering.'), isTurnedOff: false };
 }
 
 /** Applies a topic's tiering settings to the defaults. `value` returns undefined for a key that the topic does not set. */
 export function topicTiering(value: (key: (typeof tieringKeys)[number]['key']) => ConfigValue, defaults: TieringConfig): TieringConfig {
   return {
-    isEnabled: (value('remote.storage.enable') ?? String(defaults.isEnabled)) === 'true',
-    isTurnedOff: value('remote.storage.enable') === 'false',
-    isCopyDisabled: (value('remote.log.copy.disable') ?? String(defaults.isCopyDisabled)) === 'true',
-    deletesOnDisable: (value('remote.log.delete.on.disable') ?? String(defaults.deletesOnDisable)) === 'true',
+    isEnabled: (value('remote.storage.enable') ?? defaults.isEnabled) === true,
+    isTurnedOff: value('remote.storage.enable') === false,
+    isCopyDisabled: (value('remote.log.copy.disable') ?? defaults.isCopyDisabled) === true,
+    deletesOnDisable: (value('remote.log.delete.on.disable') ?? defaults.deletesOnDisable) === true,
     localRetentionMs: Number(value('local.retention.ms') ?? defaults.localRetentionMs),
     localRetentionBytes: Number(value('local.retention.bytes') ?? defaults.localRetentionBytes),
     copyLagMs: Number(value('remote.copy.lag.ms') ?? defaults.copyLagMs),

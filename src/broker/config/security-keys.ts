@@ -240,17 +240,15 @@ export const securityKeys = [
   },
   {
     key: 'allow.everyone.if.no.acl.found',
-    type: 'enum',
+    type: 'boolean',
     default: 'false',
-    values: ['true', 'false'],
     dynamic: false,
     doc: 'Whether all users may access a resource that has no ACLs.',
   },
   {
     key: 'flotilla.protect.last.administrator',
-    type: 'enum',
+    type: 'boolean',
     default: 'true',
-    values: ['true', 'false'],
     dynamic: true,
     doc: 'Whether brokers refuse a change of users or ACLs that would leave nobody who can log in and alter the cluster.',
   },
@@ -277,7 +275,8 @@ export const securityKeys = [
   },
 ] as const satisfies readonly ConfigKey[];
 
-export type SecurityKey = (typeof securityKeys)[number]['key'];
+export type SecurityRow = (typeof securityKeys)[number];
+export type SecurityKey = SecurityRow['key'];
 
 const rows: readonly ConfigKey[] = securityKeys;
 

@@ -9,8 +9,9 @@ import { Secret } from '../../base/secret.ts';
 import type { TokenRules } from '../../base/token-verifier.ts';
 import { parseCredential, type SaslMechanism, type ScramCredential } from '../../security/credential.ts';
 import { principalMapper } from '../../security/principal-mapping.ts';
+import type { ReadSetting, ValueOf } from './fields.ts';
 import type { Endpoint } from './listeners.ts';
-import { type SecurityKey, type SecurityProtocol, securityProtocols } from './security-keys.ts';
+import { type SecurityKey, type SecurityProtocol, type SecurityRow, securityProtocols } from './security-keys.ts';
 import type { ConfigValue } from './value.ts';
 
 type StoreType = 'PEM' | 'PKCS12' | 'JKS';
@@ -85,7 +86,7 @@ export interface SecurityConfig {
 }
 
 /** Returns the validated value of a key. With `listener`, returns only the value that is set for that listener, if any. */
-export type SecurityValues = (key: SecurityKey, listener?: string) => ConfigValue;
+export type SecurityValues = <Key extends SecurityKey>(key: Key, listener?: string) => ValueOf<Extract<SecurityRow, { key: Key }>>;
 
 const MIN_SECRET_CHARS = 16;
 const WITHOUT_AUD =
@@ -102,22 +103,22 @@ export function securityConfig(values: SecurityValues, listeners: readonly Endpo
   if (previousClusterSecret !== undefined && (clusterSecret === undefined || previousClusterSecret.reveal().length < MIN_SECRET_CHARS))
     fail('flotilla.cluster.previous.secret is not valid. Set it to the former flotilla.cluster.secret, and that key to the new one.');
   const key = secretOf(values('delegation.token.secret.key'));
-  const expiryMs = values('delegation.token.expiry.time.ms') as number;
+  const expiryMs = values('delegation.token.expiry.time.ms');
   return {
     listeners: new Map(listeners.map(({ name }) => [name, listenerSecurity(values, name, protocolOf(name))])),
-    hasAuthorizer: hasAuthorizer(values('authorizer.class.name') as string | undefined),
-    allowsWithoutAcl: values('allow.everyone.if.no.acl.found') === 'true',
-    superUsers: parseSuperUsers(values('super.users') as string | undefined),
-    protectsLastAdministrator: values('flotilla.protect.last.administrator') === 'true',
+    hasAuthorizer: hasAuthorizer(values('authorizer.class.name')),
+    allowsWithoutAcl: values('allow.everyone.if.no.acl.found'),
+    superUsers: parseSuperUsers(values('super.users')),
+    protectsLastAdministrator: values('flotilla.protect.last.administrator'),
     clusterSecret,
     previousClusterSecret,
-    initialUsers: parseInitialUsers(values('flotilla.initial.users') as string | undefined),
-    tokens: key && { key, expiryMs, maxLifetimeMs: values('delegation.token.max.lifetime.ms') as number },
-    maxSaslBytes: values('sasl.server.max.receive.size') as number,
-    failedLoginDelayMs: values('connection.failed.authentication.delay.ms') as number,
+    initialUsers: parseInitialUsers(values('flotilla.initial.users')),
+    tokens: key && { key, expiryMs, maxLifetimeMs: values('delegation.token.max.lifetime.ms') },
+    maxSaslBytes: values('sasl.server.max.receive.size'),
+    failedLoginDelayMs: values('connection.failed.authentication.delay.ms'),
     audit: {
-      file: values('flotilla.audit.log.file') as string | undefined,
-      eventsPerSecond: values('flotilla.audit.events.per.second') as number,
+      file: values('flotilla.audit.log.file'),
+      eventsPerSecond: values('flotilla.audit.events.per.second'),
     },
   };
 }
@@ -125,7 +126,7 @@ export function securityConfig(values: SecurityValues, listeners: readonly Endpo
 /** Returns a case-insensitive lookup of a listener's protocol by name. The lookup throws INVALID_CONFIG. */
 export function protocolsOf(values: SecurityValues): (listener: string) => SecurityProtocol {
   const named = (text: string) => securityProtocols.find((protocol) => protocol === text.trim().toUpperCase());
-  const pairs = ((values('listener.security.protocol.map') ?? []) as readonly string[]).filter((pair) => pair !== '');
+  const pairs = (values('listener.security.protocol.map') ?? []).filter((pair) => pair !== '');
   const mapped = new Map(pairs.map((pair) => [pair.split(':')[0]?.trim().toUpperCase(), pair]));
   return (listener) => {
     const pair = mapped.get(listener.toUpperCase());
@@ -145,24 +146,24 @@ export function requiresLogin({ tls, sasl }: ListenerSecurity): boolean {
   return sasl !== undefined || tls?.clientAuth === 'required';
 }
 
-/** Returns the validated value of a security setting. */
-type ValueOf = (key: SecurityKey) => ConfigValue;
+/** Returns the value of a security setting for one listener. */
+type ListenerValues = ReadSetting<SecurityRow>;
 
 function listenerSecurity(values: SecurityValues, name: string, protocol: SecurityProtocol): ListenerSecurity {
-  const value: ValueOf = (key) => values(key, name) ?? values(key);
+  const value = ((key: SecurityKey) => values(key, name) ?? values(key)) as ListenerValues;
   // As in Kafka (KIP-684), the general key applies only to SSL listeners.
   const clientAuth = protocol === 'SSL' ? value('ssl.client.auth') : (values('ssl.client.auth', name) ?? 'none');
   return {
     protocol,
-    tls: protocol.endsWith('SSL') ? tlsSettings(value, name, clientAuth as TlsSettings['clientAuth']) : undefined,
+    tls: protocol.endsWith('SSL') ? tlsSettings(value, name, clientAuth) : undefined,
     sasl: protocol.startsWith('SASL') ? saslSettings(value, name) : undefined,
   };
 }
 
-function tlsSettings(value: ValueOf, listener: string, clientAuth: TlsSettings['clientAuth']): TlsSettings {
+function tlsSettings(value: ListenerValues, listener: string, clientAuth: TlsSettings['clientAuth']): TlsSettings {
   const text = (key: SecurityKey) => (value(key) as string | undefined) || undefined;
   const keystore = {
-    type: text('ssl.keystore.type') as StoreType | undefined,
+    type: value('ssl.keystore.type'),
     location: text('ssl.keystore.location'),
     keyLocation: text('flotilla.ssl.key.location'),
     password: secretOf(text('ssl.keystore.password')),
@@ -171,7 +172,7 @@ function tlsSettings(value: ValueOf, listener: string, clientAuth: TlsSettings['
     certificateChain: text('ssl.keystore.certificate.chain'),
   };
   const truststore = {
-    type: text('ssl.truststore.type') as StoreType | undefined,
+    type: value('ssl.truststore.type'),
     location: text('ssl.truststore.location'),
     certificates: text('ssl.truststore.certificates'),
   };
@@ -191,17 +192,17 @@ function tlsSettings(value: ValueOf, listener: string, clientAuth: TlsSettings['
     clientAuth,
     principalMappingRules,
     checksHostname: algorithm !== undefined,
-    protocols: value('ssl.enabled.protocols') as TlsSettings['protocols'],
-    cipherSuites: (value('ssl.cipher.suites') ?? []) as readonly string[],
+    protocols: value('ssl.enabled.protocols'),
+    cipherSuites: value('ssl.cipher.suites') ?? [],
   };
 }
 
-function saslSettings(value: ValueOf, listener: string): SaslSettings {
-  const mechanisms = value('sasl.enabled.mechanisms') as readonly SaslMechanism[];
+function saslSettings(value: ListenerValues, listener: string): SaslSettings {
+  const mechanisms = value('sasl.enabled.mechanisms');
   return {
     mechanisms,
-    maxReauthMs: value('connections.max.reauth.ms') as number,
-    plainUsers: mechanisms.includes('PLAIN') ? parsePlainUsers((value('sasl.jaas.config') ?? '') as string) : new Map(),
+    maxReauthMs: value('connections.max.reauth.ms'),
+    plainUsers: mechanisms.includes('PLAIN') ? parsePlainUsers(value('sasl.jaas.config') ?? '') : new Map(),
     oauth: mechanisms.includes('OAUTHBEARER') ? oauthSettings(value, listener) : undefined,
   };
 }
@@ -212,11 +213,11 @@ function parsePlainUsers(jaas: string): ReadonlyMap<string, Secret> {
   return new Map(users.map(([option, password]) => [option.slice('user_'.length), new Secret(password)]));
 }
 
-function oauthSettings(value: ValueOf, listener: string): OAuthSettings {
+function oauthSettings(value: ListenerValues, listener: string): OAuthSettings {
   const needed = ['sasl.oauthbearer.jwks.endpoint.url', 'sasl.oauthbearer.expected.issuer'] as const;
   const missing: string[] = needed.filter((key) => String(value(key) ?? '') === '');
   // The audience must be set, but may be empty: an empty one turns the check off on purpose, and a missing one may be an oversight.
-  const audiences = value('sasl.oauthbearer.expected.audience') as readonly string[] | undefined;
+  const audiences = value('sasl.oauthbearer.expected.audience');
   if (audiences === undefined) missing.push('sasl.oauthbearer.expected.audience');
   const withoutAud = audiences === undefined ? ` ${WITHOUT_AUD}` : '';
   if (missing.length > 0)
@@ -228,13 +229,13 @@ function oauthSettings(value: ValueOf, listener: string): OAuthSettings {
     fail('sasl.oauthbearer.jwks.endpoint.url is not valid. Set it to an https://, http:// or file:// address without a user name.');
   return {
     jwksUrl,
-    jwksRefreshMs: value('sasl.oauthbearer.jwks.endpoint.refresh.ms') as number,
+    jwksRefreshMs: value('sasl.oauthbearer.jwks.endpoint.refresh.ms'),
     issuer: value('sasl.oauthbearer.expected.issuer') as string,
     audiences: audiences ?? [],
-    audienceClaim: (value('flotilla.oauthbearer.audience.claim.name') as string | undefined) || 'aud',
-    subjectClaim: (value('sasl.oauthbearer.sub.claim.name') as string | undefined) || 'sub',
-    groupsClaim: (value('flotilla.oauthbearer.groups.claim.name') as string | undefined) || undefined,
-    clockSkewMs: (value('sasl.oauthbearer.clock.skew.seconds') as number) * 1000,
+    audienceClaim: value('flotilla.oauthbearer.audience.claim.name') || 'aud',
+    subjectClaim: value('sasl.oauthbearer.sub.claim.name') || 'sub',
+    groupsClaim: value('flotilla.oauthbearer.groups.claim.name') || undefined,
+    clockSkewMs: value('sasl.oauthbearer.clock.skew.seconds') * 1000,
   };
 }
 

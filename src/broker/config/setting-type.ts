@@ -1,11 +1,11 @@
 /** Presents settings to Kafka clients, which expect plain bytes and milliseconds without units. */
+
 import type { BrokerKey } from './keys.ts';
-import { beyondRange, type ConfigKey, parseConfigValue } from './value.ts';
+import { beyondRange, type ConfigKey, INT32_MAX, parseConfigValue } from './value.ts';
 
 /** The types in Kafka's DescribeConfigs. */
 export type SettingType = 'boolean' | 'string' | 'int' | 'short' | 'long' | 'double' | 'list' | 'class' | 'password';
 
-const INT32_MAX = 2_147_483_647;
 /** Kafka's value for "no limit". A number cannot hold it exactly. */
 const LONG_MAX = '9223372036854775807';
 
@@ -29,6 +29,7 @@ export function settingType({ key, type, isSecret, values = [], max = Number.POS
   const known = (typesInKafka as Readonly<Record<string, SettingType>>)[key];
   if (known !== undefined) return known;
   switch (type) {
+    case 'boolean':
     case 'string':
     case 'list':
       return type;

@@ -1,13 +1,15 @@
 /** Settings for the write-ahead log, and for when entries are written to segments. */
+
 import { MANY_LOGS, MAX_HELD_MEMORY, MAX_SHARED_BYTES } from '../../storage/log/held-tails.ts';
 import type { ConfigKey } from './value.ts';
+import { INT32_MAX } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
 const MIB = 1024 * 1024;
 
 export const storageKeys = [
   {
     key: 'flotilla.wal.file.bytes',
+    field: 'walFileBytes',
     type: 'bytes',
     default: '64MiB',
     min: MIB,
@@ -17,6 +19,7 @@ export const storageKeys = [
   },
   {
     key: 'metadata.log.segment.bytes',
+    field: 'metadataSegmentBytes',
     type: 'bytes',
     default: '64MiB',
     min: 1024,
@@ -26,6 +29,7 @@ export const storageKeys = [
   },
   {
     key: 'flotilla.wal.file.count',
+    field: 'walFileCount',
     type: 'int',
     default: '4',
     min: 2,
@@ -35,6 +39,7 @@ export const storageKeys = [
   },
   {
     key: 'flotilla.log.tails.min.replicas',
+    field: 'tailsMinReplicas',
     type: 'int',
     default: String(MANY_LOGS),
     min: 0,
@@ -44,6 +49,7 @@ export const storageKeys = [
   },
   {
     key: 'flotilla.log.tails.memory.bytes',
+    field: 'tailsMemoryBytes',
     type: 'bytes',
     default: `${MAX_HELD_MEMORY / MIB}MiB`,
     followsMemory: true,
@@ -54,6 +60,7 @@ export const storageKeys = [
   },
   {
     key: 'flotilla.log.tails.disk.bytes',
+    field: 'tailsDiskBytes',
     type: 'bytes',
     default: `${MAX_SHARED_BYTES / MIB}MiB`,
     min: 0,

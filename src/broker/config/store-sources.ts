@@ -20,5 +20,5 @@ export function loadStoreConfig(sources: ConfigSources): StoreConfig & { readonl
     const given = setting?.secret?.reveal() ?? setting?.value;
     return given === undefined ? undefined : parseConfigValue(must(rowOf(key), 'a setting has a row', key), given)?.toString();
   };
-  return { ...storeConfig(text), url: storeUrlOf(text) };
+  return { ...storeConfig(text), url: storeUrlOf(text('flotilla.remote.storage.url')) };
 }

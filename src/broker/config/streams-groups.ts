@@ -1,8 +1,9 @@
 /** The settings of streams groups, which Kafka Streams uses with group.protocol=streams. Part of the table in keys.ts. */
-import { type BoundedSetting, boundedKeys, boundedValues } from './bounded-keys.ts';
-import type { ConfigKey } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
+import { type BoundedSetting, boundedKeys, boundedValues } from './bounded-keys.ts';
+import { fieldsOf, type ParsedSettings, readerOf } from './fields.ts';
+import type { ConfigKey } from './value.ts';
+import { INT32_MAX } from './value.ts';
 
 export const streamsGroupKeys = [
   ...boundedKeys('streams', 'session.timeout.ms', {
@@ -53,6 +54,7 @@ export const streamsGroupKeys = [
   },
   {
     key: 'group.streams.max.size',
+    field: 'streams.maxMembers',
     type: 'int',
     default: '20000',
     min: 1,
@@ -74,22 +76,21 @@ export const streamsNames = [
 /** The name of a setting that a streams group may choose, without its prefix `streams.`. */
 export type StreamsName = (typeof streamsNames)[number];
 
-export interface StreamsGroupConfig {
-  /** The default, minimum and maximum of each setting that a group may override. */
-  readonly bounded: Readonly<Record<StreamsName, BoundedSetting>>;
-  readonly maxMembers: number;
-}
+export type StreamsGroupConfig = ReturnType<typeof streamsGroupConfig>;
 
-export function streamsGroupConfig(number: (key: (typeof streamsGroupKeys)[number]['key']) => number): StreamsGroupConfig {
-  const standbys = { standard: number('group.streams.num.standby.replicas'), min: 0, max: number('group.streams.max.standby.replicas') };
-  return {
-    bounded: {
-      'assignment.interval.ms': boundedValues('streams', 'assignment.interval.ms', number),
-      'heartbeat.interval.ms': boundedValues('streams', 'heartbeat.interval.ms', number),
-      'initial.rebalance.delay.ms': { standard: number('group.streams.initial.rebalance.delay.ms'), min: 0, max: INT32_MAX },
-      'num.standby.replicas': standbys,
-      'session.timeout.ms': boundedValues('streams', 'session.timeout.ms', number),
+export function streamsGroupConfig(parsed: ParsedSettings) {
+  const read = readerOf(streamsGroupKeys, parsed);
+  /** The default, minimum and maximum of each setting that a group may override. */
+  const bounded: Readonly<Record<StreamsName, BoundedSetting>> = {
+    'assignment.interval.ms': boundedValues('streams', 'assignment.interval.ms', parsed),
+    'heartbeat.interval.ms': boundedValues('streams', 'heartbeat.interval.ms', parsed),
+    'initial.rebalance.delay.ms': { standard: read('group.streams.initial.rebalance.delay.ms'), min: 0, max: INT32_MAX },
+    'num.standby.replicas': {
+      standard: read('group.streams.num.standby.replicas'),
+      min: 0,
+      max: read('group.streams.max.standby.replicas'),
     },
-    maxMembers: number('group.streams.max.size'),
+    'session.timeout.ms': boundedValues('streams', 'session.timeout.ms', parsed),
   };
+  return { ...fieldsOf(streamsGroupKeys, parsed, 'streams.'), bounded };
 }

@@ -59,7 +59,7 @@ export function validateTopicConfig(configs: ReadonlyMap<string, string>, defaul
     return text === undefined ? undefined : parseConfigValue(topicRow(key), text);
   };
   const number = (key: TopicKey, fallback: number) => (value(key) as number | undefined) ?? fallback;
-  const flag = (key: TopicKey, fallback: boolean) => (value(key) ?? String(fallback)) === 'true';
+  const flag = (key: TopicKey, fallback: boolean) => (value(key) ?? fallback) === true;
   const unknown: string[] = [];
   for (const [key, text] of configs) {
     const noEffectRow = noEffectTopicKey(key);

@@ -1,9 +1,10 @@
 /** The table of topic settings that have an effect. no-effect-topic-keys.ts has Kafka's other ones. */
 import { LEADER_RACKS } from '../../base/leader-racks.ts';
 import { schemaValidations } from './http.ts';
-import { type BrokerKey, INT32_MAX, MAX_RECORD_BYTES, MAX_REPLICAS, MIB } from './keys.ts';
+import { type BrokerKey, MAX_RECORD_BYTES, MAX_REPLICAS, MIB } from './keys.ts';
 import { tieringKeys } from './remote.ts';
 import type { ConfigKey } from './value.ts';
+import { INT32_MAX } from './value.ts';
 
 /** The topic settings that default to a broker setting, which `broker` names. */
 export const topicKeys = [
@@ -29,10 +30,9 @@ export const topicKeys = [
   {
     broker: 'flotilla.log.deadletterqueue.group.enable',
     key: 'errors.deadletterqueue.group.enable',
-    type: 'enum',
-    values: ['true', 'false'],
+    type: 'boolean',
   },
-  { broker: 'flotilla.log.backup.enable', key: 'flotilla.backup.enable', type: 'enum', values: ['true', 'false'] },
+  { broker: 'flotilla.log.backup.enable', key: 'flotilla.backup.enable', type: 'boolean' },
   ...tieringKeys,
 ] as const satisfies readonly (Omit<ConfigKey, 'default' | 'dynamic' | 'doc'> & { broker: BrokerKey })[];
 

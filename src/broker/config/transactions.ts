@@ -1,11 +1,13 @@
 /** The settings of transactions and idempotent producers: part of the table in keys.ts. */
-import type { ConfigKey } from './value.ts';
 
-const INT32_MAX = 2_147_483_647;
+import type { Fields } from './fields.ts';
+import type { ConfigKey } from './value.ts';
+import { INT32_MAX } from './value.ts';
 
 export const transactionKeys = [
   {
     key: 'transaction.state.log.num.partitions',
+    field: 'topicPartitions',
     type: 'int',
     default: '12',
     min: 1,
@@ -15,6 +17,7 @@ export const transactionKeys = [
   },
   {
     key: 'transaction.state.log.replication.factor',
+    field: 'topicReplicas',
     type: 'int',
     default: '3',
     min: 1,
@@ -24,6 +27,7 @@ export const transactionKeys = [
   },
   {
     key: 'transaction.max.timeout.ms',
+    field: 'maxTimeoutMs',
     type: 'duration',
     default: '15m',
     min: 1,
@@ -33,6 +37,7 @@ export const transactionKeys = [
   },
   {
     key: 'transactional.id.expiration.ms',
+    field: 'idExpirationMs',
     type: 'duration',
     default: '7d',
     min: 1,
@@ -42,6 +47,7 @@ export const transactionKeys = [
   },
   {
     key: 'transaction.remove.expired.transaction.cleanup.interval.ms',
+    field: 'expirationIntervalMs',
     type: 'duration',
     default: '1h',
     min: 1,
@@ -51,6 +57,7 @@ export const transactionKeys = [
   },
   {
     key: 'producer.id.expiration.ms',
+    field: 'producerExpirationMs',
     type: 'duration',
     default: '1d',
     min: 1,
@@ -60,6 +67,7 @@ export const transactionKeys = [
   },
   {
     key: 'producer.id.expiration.check.interval.ms',
+    field: 'producerExpirationIntervalMs',
     type: 'duration',
     default: '10m',
     min: 1,
@@ -70,24 +78,4 @@ export const transactionKeys = [
 ] as const satisfies readonly ConfigKey[];
 
 /** The broker's settings for transactions and idempotent producers. Times are in milliseconds. */
-export interface TransactionConfig {
-  readonly topicPartitions: number;
-  readonly topicReplicas: number;
-  readonly maxTimeoutMs: number;
-  readonly idExpirationMs: number;
-  readonly expirationIntervalMs: number;
-  readonly producerExpirationMs: number;
-  readonly producerExpirationIntervalMs: number;
-}
-
-export function transactionConfig(number: (key: (typeof transactionKeys)[number]['key']) => number): TransactionConfig {
-  return {
-    topicPartitions: number('transaction.state.log.num.partitions'),
-    topicReplicas: number('transaction.state.log.replication.factor'),
-    maxTimeoutMs: number('transaction.max.timeout.ms'),
-    idExpirationMs: number('transactional.id.expiration.ms'),
-    expirationIntervalMs: number('transaction.remove.expired.transaction.cleanup.interval.ms'),
-    producerExpirationMs: number('producer.id.expiration.ms'),
-    producerExpirationIntervalMs: number('producer.id.expiration.check.interval.ms'),
-  };
-}
+export type TransactionConfig = Fields<(typeof transactionKeys)[number]>;

@@ -3,11 +3,13 @@ import { FlotillaError } from '../../base/errors.ts';
 import { byteUnits, durationUnits, numberOf } from '../../base/quantity.ts';
 import { kafkaRanges } from './kafka-ranges.ts';
 
-export type ConfigType = 'int' | 'number' | 'bytes' | 'duration' | 'string' | 'list' | 'enum';
+export type ConfigType = 'boolean' | 'int' | 'number' | 'bytes' | 'duration' | 'string' | 'list' | 'enum';
 
 /** One row of a configuration table. */
 export interface ConfigKey {
   readonly key: string;
+  /** The field of the broker's configuration that gets the value as it is, such as `walFileBytes` or `topic.segmentBytes` (fields.ts). */
+  readonly field?: string;
   readonly type: ConfigType;
   /** The default as a user would write it. Undefined if there is no default. */
   readonly default: string | undefined;
@@ -34,9 +36,9 @@ export interface ConfigKey {
   readonly doc: string;
 }
 
-export type ConfigValue = string | number | readonly string[] | undefined;
+export type ConfigValue = boolean | string | number | readonly string[] | undefined;
 
-const INT32_MAX = 2 ** 31 - 1;
+export const INT32_MAX = 2 ** 31 - 1;
 /** Long.MAX_VALUE + 1, which is 9223372036854775807 rounded to a double. */
 const INT64_END = 2 ** 63;
 
@@ -73,6 +75,8 @@ export function parseOwnValue(row: ConfigKey, text: string): ConfigValue {
   switch (row.type) {
     case 'string':
       return trimmed === '' ? undefined : trimmed;
+    case 'boolean':
+      return parseEnum({ ...row, values: ['true', 'false'] }, trimmed) === 'true';
     case 'enum':
       return parseEnum(row, trimmed);
     case 'list':
@@ -131,6 +135,8 @@ export function describeAllowed(row: ConfigKey): string {
   switch (row.type) {
     case 'string':
       return 'a string';
+    case 'boolean':
+      return 'one of true, false';
     case 'enum':
       return `one of ${(row.values ?? []).join(', ')}`;
     case 'list':

@@ -70,7 +70,7 @@ export function checkCopy(context: Context, route: DeadLetterRoute): void {
   const configs = groupConfigs.get(groupId) ?? new Map<string, string>();
   const keys = keysInUse(configs);
   // Refuses a batch that was built under earlier dead letter settings, because the users who made the current settings never authorized it.
-  if (configs.get(DEAD_LETTER_TOPIC)?.trim() !== target || (hasContent && groupValue(configs, COPIES_RECORDS) !== 'true'))
+  if (configs.get(DEAD_LETTER_TOPIC)?.trim() !== target || (hasContent && groupValue(configs, COPIES_RECORDS) !== true))
     throw new FlotillaError('INVALID_UPDATE_VERSION', 'The settings have just changed. The broker tries again.');
   for (const key of keys) {
     const owner = security.settingOwners.get(groupId)?.get(key);
