@@ -205,6 +205,7 @@ function defaultOf({ key, default: text, followsMemory }: ConfigKey): string {
 function allowedOf({ type, min, max, values }: ConfigKey): string {
   if (values !== undefined)
     return `${type === 'list' ? `${min === undefined ? 'any' : 'one or more'} of ` : ''}${values.map((value) => `\`${value}\``).join(', ')}`;
+  if (type === 'boolean') return '`true`, `false`';
   if (type === 'list') return 'comma-separated list';
   if (type === 'string') return 'text';
   const number = (value: number) => quantity(type, value);
