@@ -7,7 +7,7 @@ import { FlotillaError } from '../base/errors.ts';
 import { many } from '../base/format-value.ts';
 import { type BrokerId, METADATA_TOPIC_ID } from '../base/ids.ts';
 import { acceptsReplicas, type MetadataImage } from '../metadata/image.ts';
-import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
+import type { MetadataRecord, RecordOfType } from '../metadata/records.ts';
 import { checkPartitions, checkTopicName, refuseColliding } from './policy.ts';
 import { findTopic, isAwaited, refuseExisting, replicationFactorOf } from './topics.ts';
 import type { PlacePartitions, PlaceTopic } from './types.ts';
@@ -75,9 +75,9 @@ interface RequestedPlacement {
 function buildPlacement(
   image: MetadataImage,
   wanted: RequestedPlacement,
-): Pick<CreateTopicRecord, 'firstReplicaId' | 'disks' | 'partitions'> {
+): Pick<RecordOfType<'createTopic'>, 'firstReplicaId' | 'disks' | 'partitions'> {
   const { name, first, partitions, replicas } = wanted;
-  const disks = new Map<BrokerId, CreateTopicRecord['disks'][number] & { readonly at: number }>();
+  const disks = new Map<BrokerId, RecordOfType<'createTopic'>['disks'][number] & { readonly at: number }>();
   const places = partitions.map((brokers, offset) => {
     const what = `${name}-${first + offset}`;
     checkPlacement(what, brokers, replicas);

@@ -17,7 +17,7 @@ import type { BrokerId, ReplicaId } from '../base/ids.ts';
 import { isBackgroundMove } from '../contracts/move-reasons.ts';
 import { type MetadataImage, namedReplicas, type PartitionImage, type ReplicaAssignment, type TopicImage } from '../metadata/image.ts';
 import { leavingOf } from '../metadata/partition-replicas.ts';
-import type { MetadataRecord, SetTargetRecord } from '../metadata/records.ts';
+import type { MetadataRecord, RecordOfType } from '../metadata/records.ts';
 import { findTopic } from './topics.ts';
 import type { CommittedConfiguration, Reassignment, ReplicaReport } from './types.ts';
 
@@ -89,7 +89,11 @@ export function reportRecords(image: MetadataImage, { brokerId, committed, faile
 }
 
 /** Returns the record that gives a partition a new target: the replicas that its leader should change the Raft group to. */
-export function targetRecord(topic: TopicImage, partition: PartitionImage, replicas: readonly ReplicaAssignment[]): SetTargetRecord {
+export function targetRecord(
+  topic: TopicImage,
+  partition: PartitionImage,
+  replicas: readonly ReplicaAssignment[],
+): RecordOfType<'setTarget'> {
   return {
     type: 'setTarget',
     topicId: topic.topicId,

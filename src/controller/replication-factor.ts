@@ -21,7 +21,7 @@ import {
   type PartitionImage,
   type ReplicaAssignment,
 } from '../metadata/image.ts';
-import type { MetadataRecord, ReplicaReference, SetTargetsRecord } from '../metadata/records.ts';
+import type { MetadataRecord, RecordOfType, ReplicaReference } from '../metadata/records.ts';
 import { measureBrokers } from './balancer/capacity.ts';
 import type { UsageReports } from './balancer/usage-reports.ts';
 import { addReplicas, type GrowingPartition, type PlacementBroker } from './planner/new-replicas.ts';
@@ -78,7 +78,7 @@ export function replicationFactorRecords(
     }
     return { partition: partition.partition, replicas: references };
   });
-  const record: SetTargetsRecord = {
+  const record: RecordOfType<'setTargets'> = {
     type: 'setTargets',
     topicId: topic.topicId,
     firstReplicaId: image.nextReplicaId,
@@ -134,7 +134,7 @@ class NewReplicaDisks {
     return this.#at.getOrInsert(brokerId, this.#at.size);
   }
 
-  get used(): SetTargetsRecord['disks'] {
+  get used(): RecordOfType<'setTargets'>['disks'] {
     return [...this.#at.keys()].map((brokerId) => {
       const { directoryId } = must(this.#image.brokers.get(brokerId), 'placed on a broker', brokerId);
       return { brokerId, directoryId };

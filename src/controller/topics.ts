@@ -9,7 +9,7 @@ import { isInternal } from '../base/internal-topics.ts';
 import { leaderRacksOf } from '../base/leader-racks.ts';
 import { SAFE_DEFAULTS_LEVEL } from '../metadata/feature-levels.ts';
 import { acceptsReplicas, type BrokerRegistration, type MetadataImage, type TopicImage } from '../metadata/image.ts';
-import type { CreateTopicRecord, MetadataRecord } from '../metadata/records.ts';
+import type { MetadataRecord, RecordOfType } from '../metadata/records.ts';
 import { type PlacementBroker, placeReplicas } from './planner/new-replicas.ts';
 import type { BrokerLimits } from './planner/types.ts';
 import { checkMachines, checkPartitions, checkReplicas, MAX_REPLICAS_KEY, refuseColliding } from './policy.ts';
@@ -37,7 +37,7 @@ export interface NewTopicInput extends PlacementInput {
  * Returns the record that creates a topic and places its replicas.
  * @throws TOPIC_ALREADY_EXISTS, INVALID_TOPIC_EXCEPTION (a colliding name), INVALID_PARTITIONS or INVALID_REPLICATION_FACTOR.
  */
-export function createTopicRecord(image: MetadataImage, request: CreateTopic, draw: NewTopicInput): CreateTopicRecord {
+export function createTopicRecord(image: MetadataImage, request: CreateTopic, draw: NewTopicInput): RecordOfType<'createTopic'> {
   refuseExisting(image, request.name);
   if (request.refuseColliding === true) refuseColliding(image, request.name);
   checkPartitions(request.partitions);
@@ -111,7 +111,7 @@ export function placePartitions(
   image: MetadataImage,
   { name, partitions, replicas, configs }: Pick<CreateTopic, 'name' | 'partitions' | 'replicas' | 'configs'>,
   { seed, limitsOf }: PlacementInput,
-): Pick<CreateTopicRecord, 'firstReplicaId' | 'disks' | 'partitions'> {
+): Pick<RecordOfType<'createTopic'>, 'firstReplicaId' | 'disks' | 'partitions'> {
   const live = [...image.brokers.values()].filter(acceptsReplicas);
   checkReplicas(replicas);
   const { down, onDown } = downBrokersFor(image, live, replicas);

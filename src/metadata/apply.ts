@@ -32,16 +32,7 @@ import {
 } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
 import { withMoveReason, withPin } from './placements.ts';
-import type {
-  AddPartitionsRecord,
-  BrokerConfigRecord,
-  CreateTopicRecord,
-  MetadataRecord,
-  PartitionLeaderRecord,
-  RegisterBrokerRecord,
-  SetTargetRecord,
-  SetTargetsRecord,
-} from './records.ts';
+import type { MetadataRecord, RecordOfType } from './records.ts';
 import { applyRestoresRecord, type RestoresImage } from './restores.ts';
 import { type SchemaIdsRecord, withSchemaId } from './schema-ids.ts';
 import { emptySecurity } from './security.ts';
@@ -386,7 +377,7 @@ class ImageBuilder {
     return must(this.#topics.get(topicId), 'topic of a record', topicId);
   }
 
-  #register({ type: _type, ...registration }: RegisterBrokerRecord): void {
+  #register({ type: _type, ...registration }: RecordOfType<'registerBroker'>): void {
     const before = this.#brokers.get(registration.brokerId);
     // Keeps the state that an operator set, such as draining, even if the broker registers with a new process or a new disk.
     this.#setBroker({ ...registration, fenced: false, state: before?.state ?? 'active', roles: ALL_ROLES });
@@ -448,7 +439,7 @@ class ImageBuilder {
     this.#changedBrokers.delete(brokerId);
   }
 
-  #setBrokerConfig({ brokerId, key, value }: BrokerConfigRecord): void {
+  #setBrokerConfig({ brokerId, key, value }: RecordOfType<'brokerConfig'>): void {
     const before = this.#brokerConfigs.get(brokerId);
     if (before?.get(key) === value) return;
     const configs = new Map(before);
@@ -460,7 +451,7 @@ class ImageBuilder {
     this.#brokerConfigs = all;
   }
 
-  #createTopic(record: CreateTopicRecord): void {
+  #createTopic(record: RecordOfType<'createTopic'>): void {
     const { topicId, name, configs } = record;
     assert(!this.#topics.has(topicId) && !this.#topicIds.has(name), 'a topic is created once', name);
     this.#topics = this.#topics.with(topicId, { topicId, name, configs, partitions: this.#placed(record, 0) });
@@ -468,7 +459,7 @@ class ImageBuilder {
     this.#created.add(topicId);
   }
 
-  #addPartitions(record: AddPartitionsRecord): void {
+  #addPartitions(record: RecordOfType<'addPartitions'>): void {
     const { topicId } = record;
     const topic = this.#topic(topicId);
     const before = this.#partitions.get(topicId) ?? topic.partitions;
@@ -479,7 +470,10 @@ class ImageBuilder {
   }
 
   /** Builds new partitions, numbered from `first`. */
-  #placed({ firstReplicaId, disks, partitions }: CreateTopicRecord | AddPartitionsRecord, first: number): PartitionImage[] {
+  #placed(
+    { firstReplicaId, disks, partitions }: RecordOfType<'createTopic'> | RecordOfType<'addPartitions'>,
+    first: number,
+  ): PartitionImage[] {
     this.#assertNext(firstReplicaId);
     let replicaId = firstReplicaId;
     const placed = partitions.map((replicas, at) =>
@@ -514,7 +508,7 @@ class ImageBuilder {
     if (!this.#created.delete(topicId)) this.#deleted.push(must(this.#before.topics.get(topicId), 'topic before', topicId));
   }
 
-  #recordLeader({ topicId, partition, leader, leaderEpoch }: PartitionLeaderRecord): void {
+  #recordLeader({ topicId, partition, leader, leaderEpoch }: RecordOfType<'partitionLeader'>): void {
     const current = this.#partition(topicId, partition);
     const newer = leaderEpoch > current.leaderEpoch || (leaderEpoch === current.leaderEpoch && current.leader === undefined);
     if (!newer) return;
@@ -527,13 +521,13 @@ class ImageBuilder {
     this.#ledPartitions.set(topicId, led.add(partition));
   }
 
-  #setTarget(record: SetTargetRecord): void {
+  #setTarget(record: RecordOfType<'setTarget'>): void {
     const { topicId, partition } = record;
     this.#changeReplicas(topicId, partition, (current) => withTarget(current, record, this.#nextReplicaId));
     this.#nextReplicaId = Math.max(this.#nextReplicaId, ...record.replicas.map(({ replicaId }) => replicaId + 1));
   }
 
-  #setTargets({ topicId, firstReplicaId, disks, targets }: SetTargetsRecord): void {
+  #setTargets({ topicId, firstReplicaId, disks, targets }: RecordOfType<'setTargets'>): void {
     this.#assertNext(firstReplicaId);
     for (const { partition, replicas: references } of targets) {
       const current = this.#partition(topicId, partition);

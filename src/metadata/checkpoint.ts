@@ -23,9 +23,7 @@
  *     from format 10: its source, as in restores.ts
  *     from format 11: u8 flags (1 a mirror, and from format 13: 2 moved keys), [its mirror, as in links.ts], [varint keysMovedAtMs]
  *     from format 12: its pinned partitions and the reasons for its moves, as in placements.ts
- *   from format 3:
- *     u8 hasControllers, [replicas wanted, voters, others], encoded as in the records setControllers and controllerMembers
- *     u8 hasRecovery, [the quorum's last recovery], encoded as in the record quorumRecovered but without nextProducerId
+ *   from format 3: the metadata quorum, as in `storedQuorum`
  *   from format 4: users, ACLs, quotas and delegation tokens, as in security-checkpoint.ts
  *   from format 6: the highest schema ids, as in schema-ids.ts, and the settings of groups, as in group-configs.ts
  *   from format 10: the cluster's restore and the tombstones, as in restores.ts
@@ -42,28 +40,24 @@ import { must } from '../base/assert.ts';
 import { Effort, runToEnd, type Sliced } from '../base/effort.ts';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
 import { ByteReader, ByteWriter, MalformedRecordError } from '../rsm/codec.ts';
+import { array, boolean, optional, settings, string, struct } from '../rsm/layout.ts';
 import { BALANCER_LEVEL } from './apply.ts';
-import { noMetricsSubscriptions, readMetricsSubscriptions, writeMetricsSubscriptions } from './client-metrics.ts';
+import { noMetricsSubscriptions, storedMetricsSubscriptions } from './client-metrics.ts';
 import { SAFE_DEFAULTS_LEVEL } from './feature-levels.ts';
 import {
-  readBrokerState,
-  readFeatureLevel,
-  readOptional,
-  readRecovery,
-  readRegistrationInfo,
-  readReplicas as readReplicasWithDisks,
-  readRoles,
-  writeOptional,
-  writeRecovery,
-  writeRegistrationInfo,
-  writeReplicas as writeReplicasWithDisks,
-  writeRoles,
-} from './field-codecs.ts';
-import { noGroupConfigs, readGroupConfigs, writeGroupConfigs } from './group-configs.ts';
+  assignments,
+  brokerOrNone,
+  brokerState,
+  disk,
+  processRoles,
+  quorumRecovery,
+  registration,
+  featureLevel as storedLevel,
+} from './field-layouts.ts';
+import { noGroupConfigs, storedGroupConfigs } from './group-configs.ts';
 import {
   ALL_ROLES,
   type BrokerRegistration,
-  brokerStates,
   type MetadataImage,
   namedReplicas,
   type PartitionImage,
@@ -72,14 +66,14 @@ import {
   type TopicImage,
 } from './image.ts';
 import { readLagging, writeLagging } from './lagging.ts';
-import { readLinkCuts, writeLinkCuts } from './link-cuts.ts';
-import { readLinks, readMirror, writeLinks, writeMirror } from './links.ts';
+import { storedLinkCuts } from './link-cuts.ts';
+import { storedLinks, storedMirror } from './links.ts';
 import { newPartition } from './partition-replicas.ts';
 import { PersistentMap } from './persistent-map.ts';
 import { readPlacements, writePlacements } from './placements.ts';
 import { readRecoveryEnd, writeRecoveryEnd } from './restarts.ts';
-import { readRestores, readSourceOfTopic, writeRestores, writeSourceOfTopic } from './restores.ts';
-import { readSchemaIds, writeSchemaIds } from './schema-ids.ts';
+import { readSourceOfTopic, storedRestores, writeSourceOfTopic } from './restores.ts';
+import { storedSchemaIds } from './schema-ids.ts';
 import { emptySecurity } from './security.ts';
 import { readSecurity, writeSecurity } from './security-checkpoint.ts';
 
@@ -100,6 +94,14 @@ const HAS_MOVED_KEYS = 2;
 
 /** The estimated cost of encoding one partition, in the units of base/effort.ts. It decides how often the encoder yields to other work. */
 const PARTITION_EFFORT = 10;
+
+const schemaIdsIfAny = optional(storedSchemaIds);
+const machineIfAny = optional(string);
+const disksOfTopic = array(disk);
+const storedQuorum = struct({
+  controllers: optional(struct({ wanted: assignments, voters: assignments, others: assignments })),
+  recovery: optional(quorumRecovery),
+});
 
 export function encodeImage(image: MetadataImage): Uint8Array {
   return runToEnd(encodeImageInSlices(image));
@@ -122,15 +124,15 @@ export function* encodeImageInSlices(image: MetadataImage): Sliced<Uint8Array> {
   for (const topicId of [...image.topics.keys()].sort()) {
     yield* writeTopic(w, must(image.topics.get(topicId), 'topic', topicId), effort);
   }
-  writeQuorum(w, image);
+  storedQuorum.write(w, image);
   writeSecurity(w, image.security);
-  writeSchemaIds(w, image.schemaIds);
-  writeGroupConfigs(w, image.groupConfigs);
-  writeRestores(w, image);
-  writeMetricsSubscriptions(w, image.metricsSubscriptions);
-  writeLinks(w, image.links);
+  schemaIdsIfAny.write(w, image.schemaIds);
+  storedGroupConfigs.write(w, image.groupConfigs);
+  storedRestores.write(w, image);
+  storedMetricsSubscriptions.write(w, image.metricsSubscriptions);
+  storedLinks.write(w, image.links);
   w.varint(image.isFormedWithBalancer ? BALANCER_LEVEL : 0);
-  if (image.linkCuts !== undefined) writeLinkCuts(w, image.linkCuts);
+  if (image.linkCuts !== undefined) storedLinkCuts.write(w, image.linkCuts);
   return w.finish();
 }
 
@@ -141,7 +143,7 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
     throw new MalformedRecordError(`Metadata checkpoint format ${format} is newer than this broker supports. Upgrade the broker.`);
   const index = r.varint();
   const clusterId = r.u8() === 0 ? undefined : (r.uuid() as ClusterId);
-  const featureLevel = readFeatureLevel(r);
+  const featureLevel = storedLevel.read(r);
   const nextReplicaId = r.varint();
   const nextProducerId = r.varint();
   const brokers = new Map<BrokerId, BrokerRegistration>();
@@ -159,15 +161,15 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
     topics = topics.with(topic.topicId, topic);
     topicIds = topicIds.with(topic.name, topic.topicId);
   }
-  const quorum = format >= OPERATIONS_FORMAT ? readQuorum(r) : { controllers: undefined, recovery: undefined };
+  const quorum = format >= OPERATIONS_FORMAT ? storedQuorum.read(r) : { controllers: undefined, recovery: undefined };
   const security = format >= SECURITY_FORMAT ? readSecurity(r) : emptySecurity;
-  const schemaIds = format >= KAFKA_PARITY_FORMAT ? readSchemaIds(r) : undefined;
-  const groupConfigs = format >= KAFKA_PARITY_FORMAT ? readGroupConfigs(r) : noGroupConfigs;
-  const restores = format >= TIERS_FORMAT ? readRestores(r) : {};
-  const metricsSubscriptions = format >= MIGRATION_FORMAT ? readMetricsSubscriptions(r) : noMetricsSubscriptions;
-  const links = format >= MIGRATION_FORMAT ? readLinks(r) : undefined;
+  const schemaIds = format >= KAFKA_PARITY_FORMAT ? schemaIdsIfAny.read(r) : undefined;
+  const groupConfigs = format >= KAFKA_PARITY_FORMAT ? storedGroupConfigs.read(r) : noGroupConfigs;
+  const restores = format >= TIERS_FORMAT ? storedRestores.read(r) : {};
+  const metricsSubscriptions = format >= MIGRATION_FORMAT ? storedMetricsSubscriptions.read(r) : noMetricsSubscriptions;
+  const links = format >= MIGRATION_FORMAT ? storedLinks.read(r) : undefined;
   const isFormedWithBalancer = format >= BALANCER_FORMAT && r.varint() > 0;
-  const linkCuts = format >= BALANCER_FORMAT && r.remaining > 0 ? readLinkCuts(r) : undefined;
+  const linkCuts = format >= BALANCER_FORMAT && r.remaining > 0 ? storedLinkCuts.read(r) : undefined;
   r.end();
   const numbers = { index, featureLevel, nextReplicaId, nextProducerId };
   return {
@@ -190,62 +192,44 @@ export function decodeImage(bytes: Uint8Array): MetadataImage {
   };
 }
 
-function writeQuorum(w: ByteWriter, { controllers, recovery }: MetadataImage): void {
-  w.u8(controllers === undefined ? 0 : 1);
-  if (controllers !== undefined) {
-    for (const replicas of [controllers.wanted, controllers.voters, controllers.others]) writeReplicasWithDisks(w, replicas);
-  }
-  w.u8(recovery === undefined ? 0 : 1);
-  if (recovery !== undefined) writeRecovery(w, recovery);
-}
-
-function readQuorum(r: ByteReader): Pick<MetadataImage, 'controllers' | 'recovery'> {
-  const controllers =
-    r.u8() === 0 ? undefined : { wanted: readReplicasWithDisks(r), voters: readReplicasWithDisks(r), others: readReplicasWithDisks(r) };
-  return { controllers, recovery: r.u8() === 0 ? undefined : readRecovery(r) };
-}
-
 function writeBroker(w: ByteWriter, broker: BrokerRegistration): void {
-  writeRegistrationInfo(w, broker);
-  w.u8(broker.fenced ? 1 : 0);
-  writeRoles(w.u8(brokerStates.indexOf(broker.state)), broker.roles);
-  writeOptional(w, broker.machine);
+  registration.write(w, broker);
+  boolean.write(w, broker.fenced);
+  brokerState.write(w, broker.state);
+  processRoles.write(w, broker.roles);
+  machineIfAny.write(w, broker.machine);
 }
 
 function writeBrokerConfigs(w: ByteWriter, brokerConfigs: MetadataImage['brokerConfigs']): void {
   w.varint(brokerConfigs.size);
-  for (const [brokerId, configs] of [...brokerConfigs].sort(([a = 0], [b = 0]) => a - b)) w.varint(brokerId ?? 0).strings(configs);
+  for (const [brokerId, configs] of [...brokerConfigs].sort(([a = 0], [b = 0]) => a - b)) settings.write(w.varint(brokerId ?? 0), configs);
 }
 
 function readBrokerConfigs(r: ByteReader): MetadataImage['brokerConfigs'] {
   const all = new Map<BrokerId | undefined, ReadonlyMap<string, string>>();
-  for (let left = r.count(2); left > 0; left--) {
-    const brokerId = r.varint();
-    all.set(brokerId === 0 ? undefined : (brokerId as BrokerId), r.strings());
-  }
+  for (let left = r.count(2); left > 0; left--) all.set(brokerOrNone.read(r), settings.read(r));
   return all;
 }
 
 function readBroker(r: ByteReader, format: number): BrokerRegistration {
   const broker: BrokerRegistration = {
-    ...readRegistrationInfo(r),
+    ...registration.read(r),
     fenced: r.u8() === 1,
-    state: format >= OPERATIONS_FORMAT ? readBrokerState(r) : 'active',
-    roles: format >= OPERATIONS_FORMAT ? readRoles(r) : ALL_ROLES,
+    state: format >= OPERATIONS_FORMAT ? brokerState.read(r) : 'active',
+    roles: format >= OPERATIONS_FORMAT ? processRoles.read(r) : ALL_ROLES,
   };
-  const machine = format >= MACHINES_FORMAT ? readOptional(r) : undefined;
+  const machine = format >= MACHINES_FORMAT ? machineIfAny.read(r) : undefined;
   return machine === undefined ? broker : { ...broker, machine };
 }
 
 function* writeTopic(w: ByteWriter, topic: TopicImage, effort: Effort): Sliced {
-  w.uuid(topic.topicId).string(topic.name).strings(topic.configs);
+  settings.write(w.uuid(topic.topicId).string(topic.name), topic.configs);
   const disks = new DiskTable();
   for (const partition of topic.partitions) {
     for (const replica of namedReplicas(partition)) disks.add(replica);
     if (effort.spend(PARTITION_EFFORT)) yield;
   }
-  w.varint(disks.list.length);
-  for (const { brokerId, directoryId } of disks.list) w.varint(brokerId).uuid(directoryId);
+  disksOfTopic.write(w, disks.list);
   w.varint(topic.partitions.length);
   for (const partition of topic.partitions) {
     const { groupGeneration, leader, leaderEpoch, replicas } = partition;
@@ -261,7 +245,7 @@ function* writeTopic(w: ByteWriter, topic: TopicImage, effort: Effort): Sliced {
   writeSourceOfTopic(w, topic.source);
   const { mirror, keysMovedAtMs } = topic;
   w.u8((mirror === undefined ? 0 : HAS_MIRROR) | (keysMovedAtMs === undefined ? 0 : HAS_MOVED_KEYS));
-  if (mirror !== undefined) writeMirror(w, mirror);
+  if (mirror !== undefined) storedMirror.write(w, mirror);
   if (keysMovedAtMs !== undefined) w.varint(keysMovedAtMs);
   writePlacements(w, topic.partitions);
 }
@@ -335,22 +319,21 @@ class DiskTable {
 function readTopic(r: ByteReader, format: number): TopicImage {
   const topicId = r.uuid() as TopicId;
   const name = r.string();
-  const configs = r.strings();
-  const disks = Array.from({ length: r.count(17) }, () => ({ brokerId: r.varint() as BrokerId, directoryId: r.uuid() as DirectoryId }));
+  const configs = settings.read(r);
+  const disks = disksOfTopic.read(r);
   const partitions = Array.from({ length: r.count(4) }, (_, partition) => readPartition(r, partition, disks, format));
   const topic = { topicId, name, configs, partitions: format >= KAFKA_PARITY_FORMAT ? readLagging(r, partitions) : partitions };
   const source = format >= TIERS_FORMAT ? readSourceOfTopic(r) : undefined;
   const restored = source === undefined ? topic : { ...topic, source };
   const flags = format >= MIGRATION_FORMAT ? r.u8() : 0;
-  const mirrored = flags & HAS_MIRROR ? { ...restored, mirror: readMirror(r) } : restored;
+  const mirrored = flags & HAS_MIRROR ? { ...restored, mirror: storedMirror.read(r) } : restored;
   const grown = flags & HAS_MOVED_KEYS ? { ...mirrored, keysMovedAtMs: r.varint() } : mirrored;
   return format >= BALANCER_FORMAT ? { ...grown, partitions: readPlacements(r, grown.partitions) } : grown;
 }
 
 function readPartition(r: ByteReader, partition: number, disks: readonly Disk[], format: number): PartitionImage {
   const groupGeneration = r.varint();
-  const broker = r.varint();
-  const leader = broker === 0 ? undefined : (broker as BrokerId);
+  const leader = brokerOrNone.read(r);
   const leaderEpoch = r.varint();
   const image = { ...newPartition(partition, readReplicas(r, disks)), groupGeneration, leader, leaderEpoch };
   if (format === FIRST_FORMAT) return image;

@@ -1,29 +1,14 @@
-/**
- * The subscriptions to clients' metrics (KIP-714). As in Kafka, a subscription is a name with settings, and exists while it has any.
- *
- * The record: string name, strings configs, which replace the subscription's settings. In a checkpoint: varint subscriptions, for each by
- * name the same.
- */
-import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
+/** The subscriptions to clients' metrics (KIP-714). As in Kafka, a subscription is a name with settings, and exists while it has any. */
+import { map, type RecordOf, record, settings, string } from '../rsm/layout.ts';
 
 /** The settings of each subscription, by its name. */
 export type MetricsSubscriptions = ReadonlyMap<string, ReadonlyMap<string, string>>;
 
-export interface MetricsSubscriptionRecord {
-  readonly type: 'metricsSubscription';
-  readonly name: string;
-  readonly configs: ReadonlyMap<string, string>;
-}
-
 export const noMetricsSubscriptions: MetricsSubscriptions = new Map();
 
-export const metricsSubscriptionBodies: BodyCodecs<MetricsSubscriptionRecord> = {
-  metricsSubscription: {
-    number: 49,
-    write: (w, r) => w.string(r.name).strings(r.configs),
-    read: (r) => ({ type: 'metricsSubscription', name: r.string(), configs: r.strings() }),
-  },
-};
+/** From feature level 16. The record replaces the subscription's settings. */
+export const metricsSubscriptionRecords = { metricsSubscription: record(49, { name: string, configs: settings }) };
+export type MetricsSubscriptionRecord = RecordOf<typeof metricsSubscriptionRecords>;
 
 export function withMetricsSubscription(all: MetricsSubscriptions, { name, configs }: MetricsSubscriptionRecord): MetricsSubscriptions {
   const next = new Map(all).set(name, configs);
@@ -31,11 +16,5 @@ export function withMetricsSubscription(all: MetricsSubscriptions, { name, confi
   return next;
 }
 
-export function writeMetricsSubscriptions(w: ByteWriter, all: MetricsSubscriptions): void {
-  w.varint(all.size);
-  for (const [name, configs] of [...all].sort(([a], [b]) => (a < b ? -1 : 1))) w.string(name).strings(configs);
-}
-
-export function readMetricsSubscriptions(r: ByteReader): MetricsSubscriptions {
-  return new Map(Array.from({ length: r.count(2) }, () => [r.string(), r.strings()]));
-}
+/** The subscriptions' part of a checkpoint. */
+export const storedMetricsSubscriptions = map(string, settings);

@@ -2,33 +2,20 @@
  * The replicas that are not in sync, so that every broker can tell Kafka's clients. No election, commit or repair reads the lists. They
  * only spare a topic with leader racks the transfers that would fail. A partition's leader reports its list. All replicas of a broker that
  * is fenced or has restarted lag without a report, so they are never shown as in sync before their leaders have heard from them.
- *
- * `lists` are: varint partitions, for each: varint partition, varint brokers, for each: varint brokerId.
- * The record: uuid topicId, lists. In a checkpoint, each topic ends with its lists that are not empty.
  */
-import type { BrokerId, TopicId } from '../base/ids.ts';
-import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
+
+import type { BrokerId } from '../base/ids.ts';
+import type { ByteReader, ByteWriter } from '../rsm/codec.ts';
+import { array, ids, type RecordOf, record, struct, type ValueOf, varint } from '../rsm/layout.ts';
 import type { PartitionImage } from './image.ts';
 
-export interface LaggingList {
-  readonly partition: number;
-  readonly brokers: readonly BrokerId[];
-}
+const list = struct({ partition: varint, brokers: array(ids.broker) });
+const lists = array(list);
+export type LaggingList = ValueOf<typeof list>;
 
-/** A metadata record that replaces, for some partitions of a topic, the list of brokers whose replicas are not in sync. */
-export interface LaggingRecord {
-  readonly type: 'laggingReplicas';
-  readonly topicId: TopicId;
-  readonly lists: readonly LaggingList[];
-}
-
-export const laggingBodies: BodyCodecs<LaggingRecord> = {
-  laggingReplicas: {
-    number: 37,
-    write: (w, r) => writeLists(w.uuid(r.topicId), r.lists),
-    read: (r) => ({ type: 'laggingReplicas', topicId: r.uuid() as TopicId, lists: readLists(r) }),
-  },
-};
+/** From feature level 9. The record replaces, for some partitions of a topic, the list of brokers whose replicas are not in sync. */
+export const laggingRecords = { laggingReplicas: record(37, { topicId: ids.topic, lists }) };
+export type LaggingRecord = RecordOf<typeof laggingRecords>;
 
 /**
  * Returns the partition with this list of lagging brokers, or the same object if nothing changes. Brokers without a replica are ignored.
@@ -56,29 +43,15 @@ export function sameLagging({ lagging: a }: Pick<PartitionImage, 'lagging'>, { l
   return (a?.length ?? 0) === (b?.length ?? 0) && (a?.every((brokerId, at) => brokerId === b?.[at]) ?? true);
 }
 
+/** Writes a topic's lists that are not empty into a checkpoint. */
 export function writeLagging(w: ByteWriter, partitions: readonly PartitionImage[]): void {
-  const lists: LaggingList[] = [];
-  for (const { partition, lagging } of partitions) if (lagging !== undefined) lists.push({ partition, brokers: lagging });
-  writeLists(w, lists);
+  const filled: LaggingList[] = [];
+  for (const { partition, lagging } of partitions) if (lagging !== undefined) filled.push({ partition, brokers: lagging });
+  lists.write(w, filled);
 }
 
 /** Reads a topic's lists of lagging brokers from a checkpoint, and returns the partitions with them. */
 export function readLagging(r: ByteReader, partitions: readonly PartitionImage[]): PartitionImage[] {
-  const lists = new Map(readLists(r).map(({ partition, brokers }) => [partition, brokers]));
-  return partitions.map((each) => (lists.has(each.partition) ? withLagging(each, lists.get(each.partition) ?? []) : each));
-}
-
-function writeLists(w: ByteWriter, lists: readonly LaggingList[]): void {
-  w.varint(lists.length);
-  for (const { partition, brokers } of lists) {
-    w.varint(partition).varint(brokers.length);
-    for (const brokerId of brokers) w.varint(brokerId);
-  }
-}
-
-function readLists(r: ByteReader): LaggingList[] {
-  return Array.from({ length: r.count(2) }, () => ({
-    partition: r.varint(),
-    brokers: Array.from({ length: r.count(1) }, () => r.varint() as BrokerId),
-  }));
+  const stored = new Map(lists.read(r).map(({ partition, brokers }) => [partition, brokers]));
+  return partitions.map((each) => (stored.has(each.partition) ? withLagging(each, stored.get(each.partition) ?? []) : each));
 }

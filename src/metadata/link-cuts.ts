@@ -1,21 +1,21 @@
-/**
- * The newest consistent cut of each link's source that its mirrors have reached (ADR 55). From feature level 17:
- *
- *   type  record    body
- *   67    linkCut   string link, varint takenAtMs, u8 flags (1 isComplete, 2 isExact), varint uncopied, for each: string name,
- *                   varint topics, for each: uuid topicId, topic cut
- *                   varint groups, for each: string groupId, offsets
- *   68    dropCut   string link, varint topics, for each: uuid topicId
- *
- *   topic cut   u8 isCovered, varint partitions, for each: varint endOffset, varint endOffset - stableOffset, varint startOffset
- *   offsets     varint topics, for each: uuid topicId, varint partitions, for each: varint partition, varint offset, string metadata,
- *               varint ranges, for each: varint first, varint last
- *
- * A record holds only the topics and groups that have changed since the last one. A group without offsets is removed. In a checkpoint, the
- * cuts are: varint records, for each the body of a linkCut record. The first has an empty link, and all topics.
- */
+/** The newest consistent cut of each link's source that its mirrors have reached (ADR 55). It is stored from feature level 17. */
+
 import type { TopicId } from '../base/ids.ts';
-import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
+import {
+  array,
+  boolean,
+  converted,
+  ids,
+  type Layout,
+  map,
+  names,
+  type RecordOf,
+  record,
+  string,
+  struct,
+  u8,
+  varint,
+} from '../rsm/layout.ts';
 
 const IS_COMPLETE = 1;
 const IS_EXACT = 2;
@@ -72,33 +72,55 @@ export interface LinkCuts {
   readonly topics: ReadonlyMap<TopicId, TopicCut>;
 }
 
-/** Advances a link's cut. `groups` and `topics` hold only the changes. */
-export interface LinkCutRecord extends LinkCut {
-  readonly type: 'linkCut';
+const partitionCut = converted(
+  struct({ endOffset: varint, unstable: varint, startOffset: varint }),
+  ({ startOffset, stableOffset, endOffset }: PartitionCut) => ({ endOffset, unstable: endOffset - stableOffset, startOffset }),
+  ({ endOffset, unstable, startOffset }) => ({ startOffset, stableOffset: endOffset - unstable, endOffset }),
+);
+const topicCut: Layout<TopicCut> = struct({ isCovered: boolean, partitions: array(partitionCut) });
+
+const position = struct({
+  partition: varint,
+  offset: varint,
+  metadata: string,
+  acknowledged: array(struct({ first: varint, last: varint })),
+});
+
+/** A group's offsets are stored by topic. */
+const groupOffsets = converted(
+  array(struct({ topicId: ids.topic, positions: array(position) })),
+  (offsets: readonly OffsetAtCut[]) =>
+    [...Map.groupBy(offsets, ({ topicId }) => topicId)].map(([topicId, positions]) => ({ topicId, positions })),
+  (topics) => topics.flatMap(({ topicId, positions }) => positions.map((each) => ({ topicId, ...each }))),
+);
+
+/** A change of a link's cut. `groups` and `topics` hold only those that have changed. A group without offsets is removed. */
+interface CutChange extends LinkCut {
   readonly link: string;
   readonly topics: ReadonlyMap<TopicId, TopicCut>;
 }
 
-/** Removes a link's cut, and those of the named topics. */
-export interface DropCutRecord {
-  readonly type: 'dropCut';
-  readonly link: string;
-  readonly topicIds: readonly TopicId[];
-}
+const cutChange = converted(
+  struct({
+    link: string,
+    takenAtMs: varint,
+    flags: u8,
+    uncopied: names,
+    topics: map(ids.topic, topicCut),
+    groups: map(string, groupOffsets),
+  }),
+  (change: CutChange) => ({ ...change, flags: (change.isComplete ? IS_COMPLETE : 0) | (change.isExact ? IS_EXACT : 0) }),
+  ({ flags, ...change }) => ({ ...change, isComplete: (flags & IS_COMPLETE) !== 0, isExact: (flags & IS_EXACT) !== 0 }),
+);
 
-export const linkCutBodies: BodyCodecs<LinkCutRecord | DropCutRecord> = {
-  linkCut: { number: 67, write: writeCutRecord, read: readCutRecord },
-  dropCut: {
-    number: 68,
-    write: (w, { link, topicIds }) => {
-      w.string(link).varint(topicIds.length);
-      for (const topicId of topicIds) w.uuid(topicId);
-    },
-    read: (r) => ({ type: 'dropCut', link: r.string(), topicIds: Array.from({ length: r.count(16) }, () => r.uuid() as TopicId) }),
-  },
+export const linkCutRecords = {
+  linkCut: { number: 67, body: cutChange },
+  /** Removes a link's cut, and those of the named topics. */
+  dropCut: record(68, { link: string, topicIds: array(ids.topic) }),
 };
+export type LinkCutRecord = RecordOf<typeof linkCutRecords, 'linkCut'>;
 
-export function applyCutRecord(before: LinkCuts | undefined, record: LinkCutRecord | DropCutRecord): LinkCuts | undefined {
+export function applyCutRecord(before: LinkCuts | undefined, record: RecordOf<typeof linkCutRecords>): LinkCuts | undefined {
   const links = new Map(before?.links);
   const topics = new Map(before?.topics);
   if (record.type === 'dropCut') {
@@ -126,85 +148,14 @@ export function withoutLinkCut(cuts: LinkCuts | undefined, link: string): LinkCu
   return cuts?.links.has(link) ? applyCutRecord(cuts, { type: 'dropCut', link, topicIds: [] }) : cuts;
 }
 
-export function writeLinkCuts(w: ByteWriter, { links, topics }: LinkCuts): void {
-  w.varint(links.size + 1);
-  const noLink = { link: '', takenAtMs: 0, isComplete: false, isExact: false, uncopied: [], groups: new Map() };
-  writeCutRecord(w, { type: 'linkCut', ...noLink, topics });
-  for (const [link, cut] of sortedByKey(links)) writeCutRecord(w, { type: 'linkCut', link, ...cut, topics: new Map() });
-}
+const NO_LINK = { link: '', takenAtMs: 0, isComplete: false, isExact: false, uncopied: [], groups: new Map() };
 
-export function readLinkCuts(r: ByteReader): LinkCuts | undefined {
-  let cuts: LinkCuts | undefined;
-  for (let left = r.count(6); left > 0; left--) cuts = applyCutRecord(cuts, readCutRecord(r));
-  return cuts;
-}
-
-function writeCutRecord(w: ByteWriter, { link, takenAtMs, isComplete, isExact, uncopied, topics, groups }: LinkCutRecord): void {
-  const flags = (isComplete ? IS_COMPLETE : 0) | (isExact ? IS_EXACT : 0);
-  w.string(link).varint(takenAtMs).u8(flags).varint(uncopied.length);
-  for (const name of uncopied) w.string(name);
-  w.varint(topics.size);
-  for (const [topicId, cut] of sortedByKey(topics)) writeTopicCut(w.uuid(topicId), cut);
-  w.varint(groups.size);
-  for (const [groupId, offsets] of sortedByKey(groups)) writeOffsets(w.string(groupId), offsets);
-}
-
-function readCutRecord(r: ByteReader): LinkCutRecord {
-  const link = r.string();
-  const takenAtMs = r.varint();
-  const flags = r.u8();
-  const uncopied = Array.from({ length: r.count(1) }, () => r.string());
-  const topics = new Map<TopicId, TopicCut>();
-  for (let left = r.count(17); left > 0; left--) topics.set(r.uuid() as TopicId, readTopicCut(r));
-  const groups = new Map<string, readonly OffsetAtCut[]>();
-  for (let left = r.count(2); left > 0; left--) groups.set(r.string(), readOffsets(r));
-  const isComplete = (flags & IS_COMPLETE) !== 0;
-  return { type: 'linkCut', link, takenAtMs, isComplete, isExact: (flags & IS_EXACT) !== 0, uncopied, topics, groups };
-}
-
-function writeTopicCut(w: ByteWriter, { isCovered, partitions }: TopicCut): void {
-  w.u8(Number(isCovered)).varint(partitions.length);
-  for (const { startOffset, stableOffset, endOffset } of partitions) {
-    const unstable = endOffset - stableOffset;
-    w.varint(endOffset).varint(unstable).varint(startOffset);
-  }
-}
-
-function readTopicCut(r: ByteReader): TopicCut {
-  const isCovered = r.u8() === 1;
-  const partitions = Array.from({ length: r.count(3) }, () => {
-    const endOffset = r.varint();
-    const stableOffset = endOffset - r.varint();
-    return { startOffset: r.varint(), stableOffset, endOffset };
-  });
-  return { isCovered, partitions };
-}
-
-function writeOffsets(w: ByteWriter, offsets: readonly OffsetAtCut[]): void {
-  const byTopic = Map.groupBy(offsets, ({ topicId }) => topicId);
-  w.varint(byTopic.size);
-  for (const [topicId, ofTopic] of byTopic) {
-    w.uuid(topicId).varint(ofTopic.length);
-    for (const { partition, offset, metadata, acknowledged } of ofTopic) {
-      w.varint(partition).varint(offset).string(metadata).varint(acknowledged.length);
-      for (const { first, last } of acknowledged) w.varint(first).varint(last);
-    }
-  }
-}
-
-function readOffsets(r: ByteReader): OffsetAtCut[] {
-  const offsets: OffsetAtCut[] = [];
-  for (let topicsLeft = r.count(17); topicsLeft > 0; topicsLeft--) {
-    const topicId = r.uuid() as TopicId;
-    for (let left = r.count(4); left > 0; left--) {
-      const position = { topicId, partition: r.varint(), offset: r.varint(), metadata: r.string() };
-      const acknowledged = Array.from({ length: r.count(2) }, () => ({ first: r.varint(), last: r.varint() }));
-      offsets.push({ ...position, acknowledged });
-    }
-  }
-  return offsets;
-}
-
-function sortedByKey<Key extends string, Value>(map: ReadonlyMap<Key, Value>): [Key, Value][] {
-  return [...map].sort(([a], [b]) => (a < b ? -1 : 1));
-}
+/** The cuts' part of a checkpoint: a change without a link that has all topics, and then one for each link, by name. */
+export const storedLinkCuts = converted(
+  array(cutChange),
+  (cuts: LinkCuts | undefined) => [
+    { ...NO_LINK, topics: cuts?.topics ?? new Map() },
+    ...[...(cuts?.links ?? [])].sort(([a], [b]) => (a < b ? -1 : 1)).map(([link, cut]) => ({ link, ...cut, topics: new Map() })),
+  ],
+  (changes) => changes.reduce<LinkCuts | undefined>((cuts, change) => applyCutRecord(cuts, { type: 'linkCut', ...change }), undefined),
+);

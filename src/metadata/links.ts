@@ -1,25 +1,22 @@
 /**
- * The links through which this cluster copies others, and the topics that are mirrors (ADR 50). From feature level 16:
- *
- *   type  record       body
- *   52    setLink      link. It replaces the link with that name.
- *   53    removeLink   string name. The ACLs that the link has copied (security-records.ts) stay, and lose their mark.
- *   54    topicMirror  uuid topicId, mirror. For a new mirror, it follows the topic's createTopic in the same entry.
- *
- *   link       string name, string sourceClusterId, u8 flags (1 isSwitched, 128 it has an identity), strings configs, [identity]
- *   identity   uuid id, varint firstReplicaId
- *   mirror     string link, string sourceClusterId, string sourceName, string sourceTopicId, varint generation, varint sinceMs,
- *              u8 flags (1 isReversed, 2 it has a promotion, 64 it has a linkId, 128 it has ancestors), [uuid linkId], [ancestors],
- *              [promotion]
- *   ancestors  varint count, for each: string clusterId, string topicId
- *   promotion  varint partitions, varint atMs, u8 kind (0 planned, 1 failover, and from feature level 17: 2 failover to a cut)
- *
- * The flags 64 and 128 are set from feature level 17, and a record that has one of them has version 1.
- *
- * A checkpoint ends with varint links, and each by its name.
+ * The links through which this cluster copies others, and the topics that are mirrors (ADR 50). They are stored from feature level 16.
+ * The flags 64 and 128 are set from level 17, and a record that has one of them has version 1.
  */
-import type { TopicId } from '../base/ids.ts';
-import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
+import {
+  array,
+  converted,
+  ids,
+  type Layout,
+  type RecordOf,
+  record,
+  settings,
+  string,
+  struct,
+  u8,
+  uuid,
+  type ValueOf,
+  varint,
+} from '../rsm/layout.ts';
 
 const IS_REVERSED = 1;
 const IS_PROMOTED = 2;
@@ -49,20 +46,23 @@ export interface LinkImage {
   readonly configs: ReadonlyMap<string, string>;
 }
 
-/** What tells a link apart from the earlier and later links of the same name. It never changes. */
-export interface LinkIdentity {
+const linkIdentity = struct({
   /** 32 random hex digits. */
-  readonly id: string;
+  id: uuid,
   /** The cluster's next replica id when the link was created. A topic that has a replica with a lower id is older than the link. */
-  readonly firstReplicaId: number;
-}
+  firstReplicaId: varint,
+});
+/** What tells a link apart from the earlier and later links of the same name. It never changes. */
+export type LinkIdentity = ValueOf<typeof linkIdentity>;
 
-/** A topic of some cluster, identified by ids. */
-export interface TopicAncestor {
-  readonly clusterId: string;
+const topicAncestor = struct({
+  clusterId: string,
   /** Empty if that cluster is older than Kafka 2.8. */
-  readonly topicId: string;
-}
+  topicId: string,
+});
+const topicAncestors = array(topicAncestor);
+/** A topic of some cluster, identified by ids. */
+export type TopicAncestor = ValueOf<typeof topicAncestor>;
 
 /** The cluster's links, by name. */
 export type Links = ReadonlyMap<string, LinkImage>;
@@ -109,27 +109,80 @@ export interface Promotion {
   readonly isAtCut?: true;
 }
 
-/** A metadata record that sets a topic's mirror state. */
-export interface TopicMirrorRecord {
-  readonly type: 'topicMirror';
-  readonly topicId: TopicId;
-  readonly mirror: MirrorImage;
-}
+const linkHead = struct({ name: string, sourceClusterId: string, flags: u8, configs: settings });
 
-export type LinkRecord = { readonly type: 'setLink'; readonly link: LinkImage } | { readonly type: 'removeLink'; readonly name: string };
-
-export const linkBodies: BodyCodecs<LinkRecord | TopicMirrorRecord> = {
-  setLink: { number: 52, write: (w, r) => writeLink(w, r.link), read: (r) => ({ type: 'setLink', link: readLink(r) }) },
-  removeLink: { number: 53, write: (w, r) => w.string(r.name), read: (r) => ({ type: 'removeLink', name: r.string() }) },
-  topicMirror: {
-    number: 54,
-    write: (w, r) => writeMirror(w.uuid(r.topicId), r.mirror),
-    read: (r) => ({ type: 'topicMirror', topicId: r.uuid() as TopicId, mirror: readMirror(r) }),
+/** The head, and the identity if its flag is set. */
+const storedLink: Layout<LinkImage> = {
+  minBytes: linkHead.minBytes,
+  write(w, { identity, isSwitched, ...head }) {
+    const flags = (isSwitched ? IS_SWITCHED : 0) | (identity === undefined ? 0 : HAS_IDENTITY);
+    linkHead.write(w, { ...head, flags });
+    if (identity !== undefined) linkIdentity.write(w, identity);
+  },
+  read(r) {
+    const { flags, configs, ...head } = linkHead.read(r);
+    const link = { ...head, isSwitched: (flags & IS_SWITCHED) !== 0, configs };
+    return (flags & HAS_IDENTITY) === 0 ? link : { ...link, identity: linkIdentity.read(r) };
   },
 };
 
+/** `kind` is 0 for a planned promotion, 1 for a failover, and from feature level 17, 2 for a failover to a cut. */
+const storedPromotion = converted(
+  struct({ partitions: varint, atMs: varint, kind: u8 }),
+  ({ partitions, atMs, isFailover, isAtCut }: Promotion) => ({ partitions, atMs, kind: isAtCut ? FAILOVER_TO_CUT : Number(isFailover) }),
+  ({ partitions, atMs, kind }): Promotion => ({
+    partitions,
+    atMs,
+    isFailover: kind > 0,
+    ...(kind === FAILOVER_TO_CUT && { isAtCut: true }),
+  }),
+);
+
+const mirrorHead = struct({
+  link: string,
+  sourceClusterId: string,
+  sourceName: string,
+  sourceTopicId: string,
+  generation: varint,
+  sinceMs: varint,
+  flags: u8,
+});
+
+/** The head, and then the link's id, the ancestors and the promotion, each if its flag is set. */
+export const storedMirror: Layout<MirrorImage> = {
+  minBytes: mirrorHead.minBytes,
+  write(w, { isReversed, linkId, ancestors, promotion, ...head }) {
+    const lineage = (linkId === undefined ? 0 : HAS_LINK_ID) | (ancestors === undefined ? 0 : HAS_ANCESTORS);
+    const flags = (isReversed ? IS_REVERSED : 0) | (promotion === undefined ? 0 : IS_PROMOTED) | lineage;
+    mirrorHead.write(w, { ...head, flags });
+    if (linkId !== undefined) w.uuid(linkId);
+    if (ancestors !== undefined) topicAncestors.write(w, ancestors);
+    if (promotion !== undefined) storedPromotion.write(w, promotion);
+  },
+  read(r) {
+    const { flags, ...head } = mirrorHead.read(r);
+    return {
+      ...head,
+      isReversed: (flags & IS_REVERSED) !== 0,
+      ...((flags & HAS_LINK_ID) !== 0 && { linkId: r.uuid() }),
+      ...((flags & HAS_ANCESTORS) !== 0 && { ancestors: topicAncestors.read(r) }),
+      ...((flags & IS_PROMOTED) !== 0 && { promotion: storedPromotion.read(r) }),
+    };
+  },
+};
+
+export const linkRecords = {
+  /** Replaces the link with that name. */
+  setLink: record(52, { link: storedLink }),
+  /** The ACLs that the link has copied (security-records.ts) stay, and lose their mark. */
+  removeLink: record(53, { name: string }),
+  /** For a new mirror, it follows the topic's createTopic in the same entry. */
+  topicMirror: record(54, { topicId: ids.topic, mirror: storedMirror }),
+};
+export type LinkRecord = RecordOf<typeof linkRecords, 'setLink' | 'removeLink'>;
+
 /** Whether the record has fields that only its version 1 can hold. */
-export function needsVersion1(record: LinkRecord | TopicMirrorRecord): boolean {
+export function needsVersion1(record: RecordOf<typeof linkRecords>): boolean {
   if (record.type === 'setLink') return record.link.identity !== undefined;
   return record.type === 'topicMirror' && (record.mirror.linkId !== undefined || record.mirror.ancestors !== undefined);
 }
@@ -174,74 +227,9 @@ export function applyLinkRecord(before: Links | undefined, record: LinkRecord): 
   return links.size === 0 ? undefined : links;
 }
 
-export function writeLinks(w: ByteWriter, links: Links = new Map()): void {
-  w.varint(links.size);
-  for (const link of [...links.values()].sort((a, b) => (a.name < b.name ? -1 : 1))) writeLink(w, link);
-}
-
-export function readLinks(r: ByteReader): Links | undefined {
-  const links = Array.from({ length: r.count(4) }, () => readLink(r));
-  return links.length === 0 ? undefined : new Map(links.map((link) => [link.name, link]));
-}
-
-export function writeMirror(w: ByteWriter, mirror: MirrorImage): void {
-  const { link, sourceClusterId, sourceName, sourceTopicId, generation, sinceMs, isReversed, promotion } = mirror;
-  w.string(link).string(sourceClusterId).string(sourceName).string(sourceTopicId).varint(generation).varint(sinceMs);
-  w.u8((isReversed ? IS_REVERSED : 0) | (promotion === undefined ? 0 : IS_PROMOTED) | lineageFlags(mirror));
-  writeLineage(w, mirror);
-  if (promotion !== undefined) w.varint(promotion.partitions).varint(promotion.atMs).u8(kindOf(promotion));
-}
-
-export function readMirror(r: ByteReader): MirrorImage {
-  const names = { link: r.string(), sourceClusterId: r.string(), sourceName: r.string(), sourceTopicId: r.string() };
-  const generation = r.varint();
-  const sinceMs = r.varint();
-  const flags = r.u8();
-  const mirror = { ...names, generation, sinceMs, isReversed: (flags & IS_REVERSED) !== 0, ...readLineage(r, flags) };
-  if ((flags & IS_PROMOTED) === 0) return mirror;
-  return { ...mirror, promotion: readPromotion(r) };
-}
-
-function kindOf({ isFailover, isAtCut }: Promotion): number {
-  return isAtCut ? FAILOVER_TO_CUT : Number(isFailover);
-}
-
-function readPromotion(r: ByteReader): Promotion {
-  const partitions = r.varint();
-  const atMs = r.varint();
-  const kind = r.u8();
-  return { partitions, atMs, isFailover: kind > 0, ...(kind === FAILOVER_TO_CUT && { isAtCut: true }) };
-}
-
-/** Which link a mirror belongs to, and where its records come from. */
-type Lineage = Pick<MirrorImage, 'linkId' | 'ancestors'>;
-
-function lineageFlags({ linkId, ancestors }: Lineage): number {
-  return (linkId === undefined ? 0 : HAS_LINK_ID) | (ancestors === undefined ? 0 : HAS_ANCESTORS);
-}
-
-function writeLineage(w: ByteWriter, { linkId, ancestors }: Lineage): void {
-  if (linkId !== undefined) w.uuid(linkId);
-  if (ancestors === undefined) return;
-  w.varint(ancestors.length);
-  for (const { clusterId, topicId } of ancestors) w.string(clusterId).string(topicId);
-}
-
-function readLineage(r: ByteReader, flags: number): Lineage {
-  const ofLink = (flags & HAS_LINK_ID) === 0 ? {} : { linkId: r.uuid() };
-  if ((flags & HAS_ANCESTORS) === 0) return ofLink;
-  return { ...ofLink, ancestors: Array.from({ length: r.count(2) }, () => ({ clusterId: r.string(), topicId: r.string() })) };
-}
-
-function writeLink(w: ByteWriter, { name, identity, sourceClusterId, isSwitched, configs }: LinkImage): void {
-  const flags = (isSwitched ? IS_SWITCHED : 0) | (identity === undefined ? 0 : HAS_IDENTITY);
-  w.string(name).string(sourceClusterId).u8(flags).strings(configs);
-  if (identity !== undefined) w.uuid(identity.id).varint(identity.firstReplicaId);
-}
-
-function readLink(r: ByteReader): LinkImage {
-  const names = { name: r.string(), sourceClusterId: r.string() };
-  const flags = r.u8();
-  const link = { ...names, isSwitched: (flags & IS_SWITCHED) !== 0, configs: r.strings() };
-  return (flags & HAS_IDENTITY) === 0 ? link : { ...link, identity: { id: r.uuid(), firstReplicaId: r.varint() } };
-}
+/** The links' part of a checkpoint, sorted by name. */
+export const storedLinks = converted(
+  array(storedLink),
+  (links: Links | undefined) => [...(links?.values() ?? [])].sort((a, b) => (a.name < b.name ? -1 : 1)),
+  (links) => (links.length === 0 ? undefined : new Map(links.map((link) => [link.name, link]))),
+);

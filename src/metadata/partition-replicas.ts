@@ -10,7 +10,7 @@ import {
   type ReplicaTarget,
 } from './image.ts';
 import { withLagging } from './lagging.ts';
-import type { RecoverPartitionRecord, ReplicasCommittedRecord, SetTargetRecord } from './records.ts';
+import type { RecordOfType } from './records.ts';
 import type { RestartPartitionRecord, RestorePartitionRecord } from './restarts.ts';
 
 const NO_CONFIGURATION = { term: 0, index: 0 };
@@ -35,7 +35,7 @@ export function newPartition(partition: number, replicas: readonly ReplicaAssign
 
 export function withTarget(
   partition: PartitionImage,
-  { epoch, replicas, leaving }: SetTargetRecord,
+  { epoch, replicas, leaving }: RecordOfType<'setTarget'>,
   nextReplicaId: number,
 ): PartitionImage {
   assert(epoch === partition.targetEpoch + 1, 'target epochs are consecutive', { epoch, before: partition.targetEpoch });
@@ -58,7 +58,7 @@ function wantedCount({ target, replicas }: PartitionImage): number {
 /** Recovers a partition that has lost its majority: replaces its Raft group with a new group whose only member is the surviving replica. */
 export function withRecovery(
   partition: PartitionImage,
-  { replicaId, endOffset, lastTerm, leaderEpoch, atMs }: RecoverPartitionRecord,
+  { replicaId, endOffset, lastTerm, leaderEpoch, atMs }: RecordOfType<'recoverPartition'>,
 ): PartitionImage {
   const survivor = must(
     namedReplicas(partition).find((replica) => replica.replicaId === replicaId),
@@ -112,7 +112,10 @@ export function withoutTarget(partition: PartitionImage): PartitionImage {
 }
 
 /** Applies a leader's report of a committed Raft configuration. A report that is older than the known configuration changes nothing. */
-export function withCommittedReplicas(partition: PartitionImage, { term, index, replicas }: ReplicasCommittedRecord): PartitionImage {
+export function withCommittedReplicas(
+  partition: PartitionImage,
+  { term, index, replicas }: RecordOfType<'replicasCommitted'>,
+): PartitionImage {
   const { configuration } = partition;
   if (index <= configuration.index || term < configuration.term) return partition;
   return withLagging(withoutStaleFailures({ ...partition, replicas, configuration: { term, index } }), partition.lagging ?? []);

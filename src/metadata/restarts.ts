@@ -1,156 +1,85 @@
-/**
- * Restarts of partitions that had no usable replica left (ADR 13). From feature level 17:
- *
- *   type  record            body
- *   58    restartPartition  uuid topicId, varint partition, varint replicaId (the image's nextReplicaId), varint brokerId,
- *                           uuid directoryId, varint leaderEpoch, varint atMs, restart
- *   64    restorePartition  the body of restartPartition, backup
- *
- *   restart  varint startOffset, varint knownEndOffset, varint bucketEndOffset, varint queue groups, for each: string groupId
- *   backup   string origin, uuid clusterId, string backupId, uuid topicId, varint capturedAtMs, varint logStartOffset, varint endOffset,
- *            varint lastTerm
- *
- * From image format 12, each recovery in a checkpoint ends with u8 kind (0 from a survivor, 1 empty, 2 from a backup), [restart], [backup].
- */
-import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../base/ids.ts';
-import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
-import type { BackupName } from './restores.ts';
+/** Restarts of partitions that had no usable replica left (ADR 13). They are stored from feature level 17. */
+
+import type { ByteReader, ByteWriter } from '../rsm/codec.ts';
+import { ids, names, type RecordOf, record, struct, type ValueOf, varint } from '../rsm/layout.ts';
+import { disk } from './field-layouts.ts';
+import { backupName } from './restores.ts';
 
 /** How a checkpoint marks the way in which a partition was recovered. */
 const RecoveryKind = { survivor: 0, empty: 1, backup: 2 } as const;
 
-/** A backup's copy of one partition, from which the partition is restored after all its replicas were lost. */
-export interface PartitionBackup extends BackupName {
+const partitionBackup = struct({
+  ...backupName.fields,
   /** The topic's id in the backup. It differs from the live topic's id if that topic was itself restored from this backup. */
-  readonly topicId: TopicId;
+  topicId: ids.topic,
   /** When the copy was made, in milliseconds since the epoch. */
-  readonly capturedAtMs: number;
-  readonly logStartOffset: number;
+  capturedAtMs: varint,
+  logStartOffset: varint,
   /** The offset after the copy's last record. */
-  readonly endOffset: number;
+  endOffset: varint,
   /** The term of the copy's last Raft entry. */
-  readonly lastTerm: number;
-}
+  lastTerm: varint,
+});
 
-/** Describes the new log with which a partition continued after all its replicas were lost. The log is empty unless `backup` is set. */
-export interface EmptyRestart {
+/** A backup's copy of one partition, from which the partition is restored after all its replicas were lost. */
+export type PartitionBackup = ValueOf<typeof partitionBackup>;
+
+const newLog = struct({
   /** The offset of the first new record. */
-  readonly startOffset: number;
+  startOffset: varint,
   /** The offset after the last one that is known to have been assigned to a record, or 0 if none is known. */
-  readonly knownEndOffset: number;
+  knownEndOffset: varint,
   /** The offset after the last record that the bucket still had, or 0 if it had none. */
-  readonly bucketEndOffset: number;
+  bucketEndOffset: varint,
   /**
    * The ids of the queue (share) groups that consume the topic, sorted. Their positions were lost with the old log, so the new log begins
    * with a position for each group.
    */
-  readonly queueGroups: readonly string[];
+  queueGroups: names,
+});
+
+/** Describes the new log with which a partition continued after all its replicas were lost. The log is empty unless `backup` is set. */
+export interface EmptyRestart extends ValueOf<typeof newLog> {
   /** Set if the new log begins with the records of a backup. The offsets from the backup's end to `startOffset` then have no records. */
   readonly backup?: PartitionBackup;
 }
 
-/** Gives the partition a new Raft group, whose only replica is a new and empty one. */
-export interface RestartPartitionRecord {
-  readonly type: 'restartPartition';
-  readonly topicId: TopicId;
-  readonly partition: number;
-  readonly replicaId: ReplicaId;
-  readonly brokerId: BrokerId;
-  readonly directoryId: DirectoryId;
-  readonly leaderEpoch: number;
-  readonly atMs: number;
-  readonly restart: EmptyRestart;
-}
-
-/** Gives the partition a new Raft group, whose only replica is a new one that fills its log from a backup. */
-export interface RestorePartitionRecord extends Omit<RestartPartitionRecord, 'type'> {
-  readonly type: 'restorePartition';
-  readonly backup: PartitionBackup;
-}
-
-export const restartBodies: BodyCodecs<RestartPartitionRecord | RestorePartitionRecord> = {
-  restartPartition: {
-    number: 58,
-    write: writeRestartBody,
-    read: (r) => ({ type: 'restartPartition', ...readRestartBody(r) }),
-  },
-  restorePartition: {
-    number: 64,
-    write: (w, record) => {
-      writeRestartBody(w, record);
-      writeBackup(w, record.backup);
-    },
-    read: (r) => ({ type: 'restorePartition', ...readRestartBody(r), backup: readBackup(r) }),
-  },
+const newGroup = {
+  topicId: ids.topic,
+  partition: varint,
+  /** The image's nextReplicaId. */
+  replicaId: ids.replica,
+  ...disk.fields,
+  leaderEpoch: varint,
+  atMs: varint,
+  restart: newLog,
 };
 
-function writeRestartBody(w: ByteWriter, r: Omit<RestartPartitionRecord, 'type'>): void {
-  w.uuid(r.topicId).varint(r.partition).varint(r.replicaId).varint(r.brokerId).uuid(r.directoryId);
-  w.varint(r.leaderEpoch).varint(r.atMs);
-  writeRestart(w, r.restart);
-}
+export const restartRecords = {
+  /** Gives the partition a new Raft group, whose only replica is a new and empty one. */
+  restartPartition: record(58, newGroup),
+  /** Gives the partition a new Raft group, whose only replica is a new one that fills its log from a backup. */
+  restorePartition: record(64, { ...newGroup, backup: partitionBackup }),
+};
+export type RestartPartitionRecord = RecordOf<typeof restartRecords, 'restartPartition'>;
+export type RestorePartitionRecord = RecordOf<typeof restartRecords, 'restorePartition'>;
 
-function readRestartBody(r: ByteReader): Omit<RestartPartitionRecord, 'type'> {
-  return {
-    topicId: r.uuid() as TopicId,
-    partition: r.varint(),
-    replicaId: r.varint() as ReplicaId,
-    brokerId: r.varint() as BrokerId,
-    directoryId: r.uuid() as DirectoryId,
-    leaderEpoch: r.varint(),
-    atMs: r.varint(),
-    restart: readRestart(r),
-  };
-}
-
-/** Writes the end of a recovery in a checkpoint. `restart` is undefined if the partition continued from a surviving replica. */
+/** Ends a recovery in a checkpoint: u8 kind, and the new log and the backup if it has them. A recovery from a survivor has no `restart`. */
 export function writeRecoveryEnd(w: ByteWriter, restart: EmptyRestart | undefined): void {
   if (restart === undefined) {
     w.u8(RecoveryKind.survivor);
     return;
   }
   w.u8(restart.backup === undefined ? RecoveryKind.empty : RecoveryKind.backup);
-  writeRestart(w, restart);
-  if (restart.backup !== undefined) writeBackup(w, restart.backup);
+  newLog.write(w, restart);
+  if (restart.backup !== undefined) partitionBackup.write(w, restart.backup);
 }
 
 export function readRecoveryEnd(r: ByteReader): { readonly restart?: EmptyRestart } {
   const kind = r.u8();
   if (kind === RecoveryKind.survivor) return {};
-  const restart = readRestart(r);
-  return { restart: kind === RecoveryKind.backup ? { ...restart, backup: readBackup(r) } : restart };
-}
-
-function writeBackup(w: ByteWriter, backup: PartitionBackup): void {
-  w.string(backup.origin).uuid(backup.clusterId).string(backup.backupId).uuid(backup.topicId);
-  w.varint(backup.capturedAtMs).varint(backup.logStartOffset).varint(backup.endOffset).varint(backup.lastTerm);
-}
-
-function readBackup(r: ByteReader): PartitionBackup {
-  return {
-    origin: r.string(),
-    clusterId: r.uuid() as ClusterId,
-    backupId: r.string(),
-    topicId: r.uuid() as TopicId,
-    capturedAtMs: r.varint(),
-    logStartOffset: r.varint(),
-    endOffset: r.varint(),
-    lastTerm: r.varint(),
-  };
-}
-
-function writeRestart(w: ByteWriter, { startOffset, knownEndOffset, bucketEndOffset, queueGroups }: EmptyRestart): void {
-  w.varint(startOffset).varint(knownEndOffset).varint(bucketEndOffset).varint(queueGroups.length);
-  for (const groupId of queueGroups) w.string(groupId);
-}
-
-function readRestart(r: ByteReader): EmptyRestart {
-  return {
-    startOffset: r.varint(),
-    knownEndOffset: r.varint(),
-    bucketEndOffset: r.varint(),
-    queueGroups: Array.from({ length: r.count(1) }, () => r.string()),
-  };
+  const restart = newLog.read(r);
+  return { restart: kind === RecoveryKind.backup ? { ...restart, backup: partitionBackup.read(r) } : restart };
 }
 
 /** Returns the offset of the first new record after the partition last lost all its replicas, or 0 if that never happened. */

@@ -1,23 +1,22 @@
-/**
- * Where restored topics come from, and which deleted topics still have objects in a bucket. From feature level 15:
- *
- *   type  record           body
- *   45    topicSource      uuid topicId, source. It follows the topic's createTopic in the same entry.
- *   46    setTombstone     tombstone
- *   47    removeTombstone  uuid deletedTopicId
- *   48    clusterRestore   restore, u8 isCopied
- *   82    withoutQueues    uuid topicId. From feature level 18. It follows the topic's topicSource in the same entry.
- *
- *   restore    string origin, uuid clusterId, string backupId, varint atMs, varint firstProducerId
- *   source     restore, uuid topicId, string name, varint partitions, folders
- *   tombstone  uuid topicId, string name, varint atMs, u8 flags (1 isPurging, 2 hasSource), folders, [source]
- *   folders    varint count, for each: string origin, string path
- *
- * In a checkpoint, each topic ends with u8 kind (0 no source, 1 a source, and from format 13: 2 a source without queues), [source]. The
- * image ends with u8 present, [the body of clusterRestore], varint tombstones, and each by its topic's id.
- */
-import type { ClusterId, TopicId } from '../base/ids.ts';
-import type { BodyCodecs, ByteReader, ByteWriter } from '../rsm/codec.ts';
+/** Where restored topics come from, and which deleted topics still have objects in a bucket. They are stored from feature level 15. */
+
+import type { TopicId } from '../base/ids.ts';
+import type { ByteReader, ByteWriter } from '../rsm/codec.ts';
+import {
+  array,
+  boolean,
+  converted,
+  ids,
+  type Layout,
+  optional,
+  type RecordOf,
+  record,
+  string,
+  struct,
+  u8,
+  type ValueOf,
+  varint,
+} from '../rsm/layout.ts';
 import { PersistentMap } from './persistent-map.ts';
 
 const IS_PURGING = 1;
@@ -32,48 +31,56 @@ export const ADOPTED_CLUSTERS = 'flotilla.remote.storage.adopted.clusters';
 /** The setting by which a restored cluster copies the old cluster's objects. Each restore sets it anew. */
 export const COPY_RESTORED = 'flotilla.remote.storage.copy.restored';
 
-/** A folder with objects of one topic. */
-export interface TopicFolder {
+const topicFolder = struct({
   /** The store's URL, or empty for the cluster's own. */
-  readonly origin: string;
-  readonly path: string;
-}
+  origin: string,
+  path: string,
+});
+const topicFolders = array(topicFolder);
+/** A folder with objects of one topic. */
+export type TopicFolder = ValueOf<typeof topicFolder>;
 
+export const backupName = struct({ origin: string, clusterId: ids.cluster, backupId: string });
 /** Identifies a backup: its store, the cluster that made it, and its id. */
-export interface BackupName extends Pick<TopicFolder, 'origin'> {
-  readonly clusterId: ClusterId;
-  readonly backupId: string;
-}
+export type BackupName = ValueOf<typeof backupName>;
 
-/** A restore from a backup, of a whole cluster or of one topic. */
-export interface Restore extends BackupName {
+const anyRestore = struct({
+  ...backupName.fields,
   /** When the restore began, in milliseconds since the epoch by the controller's clock. */
-  readonly atMs: number;
+  atMs: varint,
   /**
    * The cluster's next producer id when the restore began. The state of the backup's producers with lower ids is dropped, because this
    * cluster has already given those ids to other producers.
    */
-  readonly firstProducerId: number;
-}
+  firstProducerId: varint,
+});
+/** A restore from a backup, of a whole cluster or of one topic. */
+export type Restore = ValueOf<typeof anyRestore>;
 
-/** The restore of a whole cluster from a backup. */
-export interface ClusterRestore extends Restore {
+const clusterRestore = struct({
+  ...anyRestore.fields,
   /** Whether all of the backup's metadata has been copied. Until then, only the restore may create topics. */
-  readonly isCopied: boolean;
-}
+  isCopied: boolean,
+});
+/** The restore of a whole cluster from a backup. */
+export type ClusterRestore = ValueOf<typeof clusterRestore>;
 
-/** Where a restored topic comes from: the backup, and the topic in it. */
-export interface TopicSource extends Restore {
+const topicSource = struct({
+  ...anyRestore.fields,
   /** The topic's id in the backup. */
-  readonly topicId: TopicId;
-  readonly name: string;
+  topicId: ids.topic,
+  name: string,
   /** The number of partitions in the backup. Partitions that were added later begin empty. */
-  readonly partitions: number;
+  partitions: varint,
   /**
    * The bucket folders of other topics or clusters in which this topic's restored records may be stored. The topic's manifests (lists of
    * objects) may refer to them.
    */
-  readonly folders: readonly TopicFolder[];
+  folders: topicFolders,
+});
+
+/** Where a restored topic comes from: the backup, and the topic in it. */
+export interface TopicSource extends ValueOf<typeof topicSource> {
   /** Set if the partitions begin without the queues that they had in the backup. A tombstone does not keep it. */
   readonly isWithoutQueues?: true;
 }
@@ -106,39 +113,35 @@ export interface RestoresImage {
   readonly tombstones?: ReadonlyMap<TopicId, Tombstone> | undefined;
 }
 
-export type TopicSourceRecord =
-  | { readonly type: 'topicSource'; readonly topicId: TopicId; readonly source: TopicSource }
-  | { readonly type: 'withoutQueues'; readonly topicId: TopicId };
+const tombstoneHead = struct({ topicId: ids.topic, name: string, atMs: varint, flags: u8, folders: topicFolders });
 
-/** A metadata record about the restore of a whole cluster, or about a deleted topic that still has objects in a bucket (a tombstone). */
-export type RestoresRecord =
-  | { readonly type: 'setTombstone'; readonly tombstone: Tombstone }
-  | { readonly type: 'removeTombstone'; readonly deletedTopicId: TopicId }
-  | { readonly type: 'clusterRestore'; readonly restore: ClusterRestore };
-
-export const restoresBodies: BodyCodecs<RestoresRecord | TopicSourceRecord> = {
-  topicSource: {
-    number: 45,
-    write: (w, r) => writeSource(w.uuid(r.topicId), r.source),
-    read: (r) => ({ type: 'topicSource', topicId: r.uuid() as TopicId, source: readSource(r) }),
+/** The head, and the source if its flag is set. */
+const tombstone: Layout<Tombstone> = {
+  minBytes: tombstoneHead.minBytes,
+  write(w, { isPurging, source, ...head }) {
+    const flags = (isPurging ? IS_PURGING : 0) | (source === undefined ? 0 : HAS_SOURCE);
+    tombstoneHead.write(w, { ...head, flags });
+    if (source !== undefined) topicSource.write(w, source);
   },
-  withoutQueues: { number: 82, write: (w, r) => w.uuid(r.topicId), read: (r) => ({ type: 'withoutQueues', topicId: r.uuid() as TopicId }) },
-  setTombstone: {
-    number: 46,
-    write: (w, r) => writeTombstone(w, r.tombstone),
-    read: (r) => ({ type: 'setTombstone', tombstone: readTombstone(r) }),
-  },
-  removeTombstone: {
-    number: 47,
-    write: (w, r) => w.uuid(r.deletedTopicId),
-    read: (r) => ({ type: 'removeTombstone', deletedTopicId: r.uuid() as TopicId }),
-  },
-  clusterRestore: {
-    number: 48,
-    write: (w, r) => writeClusterRestore(w, r.restore),
-    read: (r) => ({ type: 'clusterRestore', restore: readClusterRestore(r) }),
+  read(r) {
+    const { flags, folders, ...head } = tombstoneHead.read(r);
+    const withoutSource = { ...head, isPurging: (flags & IS_PURGING) !== 0, folders };
+    return (flags & HAS_SOURCE) === 0 ? withoutSource : { ...withoutSource, source: topicSource.read(r) };
   },
 };
+
+export const restoresRecords = {
+  /** Follows the topic's createTopic in the same entry. */
+  topicSource: record(45, { topicId: ids.topic, source: topicSource }),
+  setTombstone: record(46, { tombstone }),
+  removeTombstone: record(47, { deletedTopicId: ids.topic }),
+  clusterRestore: record(48, { restore: clusterRestore }),
+  /** From feature level 18. It follows the topic's topicSource in the same entry. */
+  withoutQueues: record(82, { topicId: ids.topic }),
+};
+
+/** A metadata record about the restore of a whole cluster, or about a deleted topic that still has objects in a bucket (a tombstone). */
+export type RestoresRecord = RecordOf<typeof restoresRecords, 'setTombstone' | 'removeTombstone' | 'clusterRestore'>;
 
 export function applyRestoresRecord({ restore, tombstones }: RestoresImage, record: RestoresRecord): RestoresImage {
   if (record.type === 'clusterRestore') return { restore: record.restore, tombstones };
@@ -148,77 +151,27 @@ export function applyRestoresRecord({ restore, tombstones }: RestoresImage, reco
   return { restore, tombstones: after.size === 0 ? undefined : after };
 }
 
-export function writeRestores(w: ByteWriter, { restore, tombstones }: RestoresImage): void {
-  w.u8(restore === undefined ? 0 : 1);
-  if (restore !== undefined) writeClusterRestore(w, restore);
-  const sorted = [...(tombstones?.values() ?? [])].sort((a, b) => (a.topicId < b.topicId ? -1 : 1));
-  w.varint(sorted.length);
-  for (const tombstone of sorted) writeTombstone(w, tombstone);
-}
+/** The image's part of a checkpoint. The tombstones are sorted by topic id. */
+export const storedRestores = converted(
+  struct({ restore: optional(clusterRestore), tombstones: array(tombstone) }),
+  ({ restore, tombstones }: RestoresImage) => ({
+    restore,
+    tombstones: [...(tombstones?.values() ?? [])].sort((a, b) => (a.topicId < b.topicId ? -1 : 1)),
+  }),
+  ({ restore, tombstones }) => ({
+    restore,
+    tombstones: tombstones.length === 0 ? undefined : PersistentMap.from(tombstones.map((each) => [each.topicId, each])),
+  }),
+);
 
-export function readRestores(r: ByteReader): RestoresImage {
-  let image: RestoresImage = { restore: r.u8() === 0 ? undefined : readClusterRestore(r), tombstones: undefined };
-  for (let left = r.count(20); left > 0; left--) image = applyRestoresRecord(image, { type: 'setTombstone', tombstone: readTombstone(r) });
-  return image;
-}
-
-/** Writes the end of a topic in a checkpoint. */
+/** Writes a topic's source into a checkpoint: u8 kind, and the source if there is one. The kind 2 exists from format 13. */
 export function writeSourceOfTopic(w: ByteWriter, source: TopicSource | undefined): void {
   if (source === undefined) w.u8(SourceKind.none);
-  else writeSource(w.u8(source.isWithoutQueues ? SourceKind.withoutQueues : SourceKind.whole), source);
+  else topicSource.write(w.u8(source.isWithoutQueues ? SourceKind.withoutQueues : SourceKind.whole), source);
 }
 
 export function readSourceOfTopic(r: ByteReader): TopicSource | undefined {
   const kind = r.u8();
   if (kind === SourceKind.none) return undefined;
-  return kind === SourceKind.withoutQueues ? { ...readSource(r), isWithoutQueues: true } : readSource(r);
-}
-
-function writeSource(w: ByteWriter, source: TopicSource): void {
-  writeFolders(writeRestore(w, source).uuid(source.topicId).string(source.name).varint(source.partitions), source.folders);
-}
-
-function readSource(r: ByteReader): TopicSource {
-  return { ...readRestore(r), topicId: r.uuid() as TopicId, name: r.string(), partitions: r.varint(), folders: readFolders(r) };
-}
-
-function writeRestore(w: ByteWriter, { origin, clusterId, backupId, atMs, firstProducerId }: Restore): ByteWriter {
-  return w.string(origin).uuid(clusterId).string(backupId).varint(atMs).varint(firstProducerId);
-}
-
-function readRestore(r: ByteReader): Restore {
-  return { origin: r.string(), clusterId: r.uuid() as ClusterId, backupId: r.string(), atMs: r.varint(), firstProducerId: r.varint() };
-}
-
-function writeClusterRestore(w: ByteWriter, restore: ClusterRestore): void {
-  writeRestore(w, restore).u8(Number(restore.isCopied));
-}
-
-function readClusterRestore(r: ByteReader): ClusterRestore {
-  return { ...readRestore(r), isCopied: r.u8() === 1 };
-}
-
-function writeTombstone(w: ByteWriter, { topicId, name, atMs, isPurging, folders, source }: Tombstone): void {
-  const flags = (isPurging ? IS_PURGING : 0) | (source === undefined ? 0 : HAS_SOURCE);
-  writeFolders(w.uuid(topicId).string(name).varint(atMs).u8(flags), folders);
-  if (source !== undefined) writeSource(w, source);
-}
-
-function readTombstone(r: ByteReader): Tombstone {
-  const topicId = r.uuid() as TopicId;
-  const name = r.string();
-  const atMs = r.varint();
-  const flags = r.u8();
-  const folders = readFolders(r);
-  const tombstone = { topicId, name, atMs, isPurging: (flags & IS_PURGING) !== 0, folders };
-  return (flags & HAS_SOURCE) === 0 ? tombstone : { ...tombstone, source: readSource(r) };
-}
-
-function writeFolders(w: ByteWriter, folders: readonly TopicFolder[]): void {
-  w.varint(folders.length);
-  for (const { origin, path } of folders) w.string(origin).string(path);
-}
-
-function readFolders(r: ByteReader): TopicFolder[] {
-  return Array.from({ length: r.count(2) }, () => ({ origin: r.string(), path: r.string() }));
+  return kind === SourceKind.withoutQueues ? { ...topicSource.read(r), isWithoutQueues: true } : topicSource.read(r);
 }

@@ -1,14 +1,7 @@
-/**
- * How far a partition has come as a mirror (ADR 50). The change 50, `mirror`, holds the whole state, and is the only change of its entry.
- * Section 50 of the snapshot holds the same fields:
- *
- *   varint generation, u8 phase (its place in `mirrorPhases`), varint offset, varint stableOffset, varint sourceEpoch + 1,
- *   varint epochOffset, varint sourceEnd + 1, varint beganMs, varint caughtUpMs, varint skipped, string reason, string doubt,
- *   varint aborted, for each: varint producerId
- *
- * Times are milliseconds since the epoch.
- */
-import { type BodyCodecs, ByteReader, type ByteWriter, MalformedRecordError } from '../rsm/codec.ts';
+/** How far a partition has come as a mirror (ADR 50). Times are milliseconds since the epoch. */
+
+import { ByteReader } from '../rsm/codec.ts';
+import { array, oneOf, record, string, struct, type ValueOf, varint, varintPlusOne } from '../rsm/layout.ts';
 
 const NUMBER = 50;
 /** The size of the header that precedes the body of each change in a log entry (rsm/codec.ts). */
@@ -26,43 +19,38 @@ export const mirrorPhases = ['copying', 'stopped', 'promoting', 'promoted', 'sea
 /** The phase of a partition that mirrors a partition of another cluster. {@link mirrorPhases} explains each value. */
 export type MirrorPhase = (typeof mirrorPhases)[number];
 
-/** The replicated state of a partition that is or was a mirror: its phase, and how far it has copied its source partition. */
-export interface MirrorState {
+export const mirrorState = struct({
   /** The `generation` of the topic's mirror in the cluster metadata, which counts how often the topic has become a mirror. */
-  readonly generation: number;
-  readonly phase: MirrorPhase;
+  generation: varint,
+  phase: oneOf(mirrorPhases, 'phase of a mirror'),
   /** If promoted, the offset after the last copied record. If diverged, the offset from which the two logs differ. Otherwise 0. */
-  readonly offset: number;
+  offset: varint,
   /** Equal to `offset`, or the first offset of the oldest transaction that the promotion aborted or rolled back. */
-  readonly stableOffset: number;
+  stableOffset: varint,
   /** The source's leader epoch of the records from `epochOffset` on. -1 if it is not known. */
-  readonly sourceEpoch: number;
-  readonly epochOffset: number;
+  sourceEpoch: varintPlusOne,
+  epochOffset: varint,
   /** The end offset of the source partition when this state was written. -1 if it is not known. */
-  readonly sourceEnd: number;
+  sourceEnd: varintPlusOne,
   /** When the first record was copied, or 0. */
-  readonly beganMs: number;
+  beganMs: varint,
   /** The log has every record that the source had at this time. 0 if the mirror has never caught up. */
-  readonly caughtUpMs: number;
+  caughtUpMs: varint,
   /** The number of offsets that the source deleted before they were copied. */
-  readonly skipped: number;
+  skipped: varint,
   /** Why the mirror has stopped or diverged. */
-  readonly reason: string;
+  reason: string,
   /** Why the log may differ from the source's although copying continues. Empty if there is no such doubt. */
-  readonly doubt: string;
+  doubt: string,
   /** The producers whose transactions the promotion aborted or rolled back, in the order of its markers. */
-  readonly aborted: readonly number[];
-}
+  aborted: array(varint),
+});
 
-/** A log change that replaces the partition's whole mirror state. */
-export interface MirrorChange {
-  readonly type: 'mirror';
-  readonly state: MirrorState;
-}
+/** The replicated state of a partition that is or was a mirror: its phase, and how far it has copied its source partition. */
+export type MirrorState = ValueOf<typeof mirrorState>;
 
-export const mirrorBodies: BodyCodecs<MirrorChange> = {
-  mirror: { number: NUMBER, write: (w, c) => writeMirror(w, c.state), read: (r) => ({ type: 'mirror', state: readMirror(r) }) },
-};
+/** The change replaces the whole state, and is the only one in its entry. */
+export const mirrorChanges = { mirror: record(NUMBER, { state: mirrorState }) };
 
 /**
  * Returns the offset at which a promoted mirror began to take writes. It comes after the copied records, and after one abort marker for
@@ -77,37 +65,5 @@ export function endOfCopies({ offset, aborted }: MirrorState): number {
  * entries, because it then reads only two bytes.
  */
 export function mirrorStateIn(payload: Uint8Array): MirrorState | undefined {
-  return payload[0] === 0 && payload[1] === NUMBER ? readMirror(new ByteReader(payload.subarray(FRAME_BYTES))) : undefined;
-}
-
-export function writeMirror(w: ByteWriter, state: MirrorState): void {
-  w.varint(state.generation).u8(mirrorPhases.indexOf(state.phase)).varint(state.offset).varint(state.stableOffset);
-  w.varint(state.sourceEpoch + 1).varint(state.epochOffset);
-  w.varint(state.sourceEnd + 1)
-    .varint(state.beganMs)
-    .varint(state.caughtUpMs);
-  w.varint(state.skipped).string(state.reason).string(state.doubt).varint(state.aborted.length);
-  for (const producerId of state.aborted) w.varint(producerId);
-}
-
-export function readMirror(r: ByteReader): MirrorState {
-  const generation = r.varint();
-  const number = r.u8();
-  const phase = mirrorPhases[number];
-  if (phase === undefined) throw new MalformedRecordError(`The phase ${number} of a mirror is unknown.`);
-  return {
-    generation,
-    phase,
-    offset: r.varint(),
-    stableOffset: r.varint(),
-    sourceEpoch: r.varint() - 1,
-    epochOffset: r.varint(),
-    sourceEnd: r.varint() - 1,
-    beganMs: r.varint(),
-    caughtUpMs: r.varint(),
-    skipped: r.varint(),
-    reason: r.string(),
-    doubt: r.string(),
-    aborted: Array.from({ length: r.count(1) }, () => r.varint()),
-  };
+  return payload[0] === 0 && payload[1] === NUMBER ? mirrorState.read(new ByteReader(payload.subarray(FRAME_BYTES))) : undefined;
 }

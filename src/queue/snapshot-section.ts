@@ -1,6 +1,8 @@
 /** An optional part of the queues' snapshot. snapshot.ts has the frame, and each section specifies its own body. */
+
 import { must } from '../base/assert.ts';
 import type { ByteReader, ByteWriter } from '../rsm/codec.ts';
+import type { Layout } from '../rsm/layout.ts';
 import type { PartitionQueues } from './partition-queues.ts';
 import type { QueueState } from './queue-state.ts';
 
@@ -15,6 +17,22 @@ export interface SnapshotSection<State = PartitionQueues> {
   write(w: ByteWriter, state: State): void;
   /** Reads the section into `state`. The retention holds, the groups, and the sections with lower numbers have already been read. */
   read(r: ByteReader, state: State): void;
+}
+
+/** A section that stores one field of the queues, unless that is undefined. */
+export function fieldSection<Field extends 'copy' | 'tail' | 'mirror'>(
+  number: number,
+  field: Field,
+  layout: Layout<NonNullable<PartitionQueues[Field]>>,
+): SnapshotSection {
+  return {
+    number,
+    isEmpty: (queues) => queues[field] === undefined,
+    write: (w, queues) => layout.write(w, must(queues[field] ?? undefined, 'an empty section is left out')),
+    read(r, queues) {
+      queues[field] = layout.read(r);
+    },
+  };
 }
 
 /**

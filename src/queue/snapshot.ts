@@ -16,20 +16,22 @@
  *   in version 5: varint sections, for each by number: u8 number, its body
  *   the producer state
  */
+
 import { lengthOf } from '../base/bytes.ts';
 import { ByteReader, ByteWriter, UnknownRecordError } from '../rsm/codec.ts';
+import { map, string } from '../rsm/layout.ts';
 import type { Cause } from './changes.ts';
 import { copySections } from './copy/sections.ts';
-import { expiredSection } from './expired-section.ts';
+import { expiredPosition } from './expired-positions.ts';
 import { fenceSections } from './fence.ts';
 import { idsSection } from './ids/section.ts';
 import type { Losses, LossTally } from './losses.ts';
-import { mirrorSection } from './mirror-section.ts';
+import { mirrorState } from './mirror.ts';
 import { PartitionQueues } from './partition-queues.ts';
 import { NEVER, QueueState } from './queue-state.ts';
 import type { RecordTable } from './record-table.ts';
 import { schedulesSection } from './schedules/snapshot.ts';
-import { groupSection, type SnapshotSection, sorted } from './snapshot-section.ts';
+import { fieldSection, groupSection, type SnapshotSection, sorted } from './snapshot-section.ts';
 
 const FIRST_VERSION = 3;
 const WITH_LOSSES = 4;
@@ -85,13 +87,25 @@ export const discardsSection = groupSection({
   read: (r, { discarded }) => discarded.read(r),
 });
 
+const expiredPositions = map(string, expiredPosition);
+
+/** The snapshot section with the positions at which expired groups would resume. */
+const expiredSection: SnapshotSection = {
+  number: 60,
+  isEmpty: ({ expired }) => expired.size === 0,
+  write: (w, { expired }) => expiredPositions.write(w, expired),
+  read(r, { expired }) {
+    for (const [groupId, position] of expiredPositions.read(r)) expired.set(groupId, position);
+  },
+};
+
 /** All snapshot sections, in the order of their numbers. */
 const SECTIONS: readonly SnapshotSection[] = [
   reasonsSection,
   idsSection,
   ...fenceSections,
   schedulesSection,
-  mirrorSection,
+  fieldSection(50, 'mirror', mirrorState),
   ...copySections,
   expiredSection,
   stacksSection,

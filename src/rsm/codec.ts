@@ -7,9 +7,11 @@
  * - `varint`: an unsigned integer up to 2^53 - 1, in LEB128.
  * - `string`: a varint byte length, followed by that many bytes of UTF-8.
  * - `uuid`: 16 bytes (32 lower-case hex digits in memory).
+ *
+ * layout.ts declares bodies.
  */
 
-import { assert, must } from '../base/assert.ts';
+import { assert } from '../base/assert.ts';
 
 /** A record as it is stored in an entry. */
 export interface RawRecord {
@@ -113,13 +115,6 @@ export class ByteWriter {
     return this.bytes(Uint8Array.fromHex(hex));
   }
 
-  /** Writes a map in key order, so that equal maps encode to equal bytes. */
-  strings(map: ReadonlyMap<string, string>): this {
-    this.varint(map.size);
-    for (const key of [...map.keys()].sort()) this.string(key).string(must(map.get(key), 'key of the map', key));
-    return this;
-  }
-
   bytes(bytes: Uint8Array): this {
     this.#reserve(bytes.length);
     this.#buffer.set(bytes, this.#length);
@@ -199,12 +194,6 @@ export class ByteReader {
     return this.bytes(16).toHex();
   }
 
-  strings(): Map<string, string> {
-    const map = new Map<string, string>();
-    for (let left = this.count(2); left > 0; left--) map.set(this.string(), this.string());
-    return map;
-  }
-
   /** Reads a count of items of at least `itemBytes` each. Checks it against the remaining bytes, so corruption cannot exhaust memory. */
   count(itemBytes: number): number {
     const count = this.varint();
@@ -221,37 +210,4 @@ export class ByteReader {
   end(): void {
     if (this.remaining > 0) throw new MalformedRecordError(`There are ${this.remaining} bytes after the end.`);
   }
-}
-
-/** How the body of one type of record is written and read. */
-export interface BodyCodec<R> {
-  /** The type number in the record's header. */
-  readonly number: number;
-  readonly write: (writer: ByteWriter, record: R) => void;
-  readonly read: (reader: ByteReader) => R;
-}
-
-/** The body codecs of all of a state machine's records, keyed by their type names in memory. */
-export type BodyCodecs<R extends { readonly type: string }> = { readonly [T in R['type']]: BodyCodec<Extract<R, { readonly type: T }>> };
-
-/** Builds a codec for records that all have the same version. */
-export function recordCodec<R extends { readonly type: string }>(bodies: BodyCodecs<R>, version: number): RecordCodec<R> {
-  const byName = new Map(Object.entries(bodies) as [string, BodyCodec<R>][]);
-  const byNumber = new Map([...byName.values()].map((body) => [body.number, body]));
-  return {
-    encode(record) {
-      const body = must(byName.get(record.type), 'record type', record.type);
-      const writer = new ByteWriter();
-      body.write(writer, record);
-      return { type: body.number, version, body: writer.finish() };
-    },
-    decode(raw) {
-      const codec = byNumber.get(raw.type);
-      if (codec === undefined || raw.version !== version) throw new UnknownRecordError(raw.type, raw.version);
-      const reader = new ByteReader(raw.body);
-      const record = codec.read(reader);
-      reader.end();
-      return record;
-    },
-  };
 }

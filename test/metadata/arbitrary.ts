@@ -3,7 +3,7 @@ import * as fc from 'fast-check';
 import type { BrokerId, ClusterId, DirectoryId, ReplicaId, TopicId } from '../../src/base/ids.ts';
 import { applyRecords, emptyImage } from '../../src/metadata/apply.ts';
 import { type BrokerState, brokerStates, type MetadataImage, namedReplicas, type PartitionImage } from '../../src/metadata/image.ts';
-import type { CreateTopicRecord, MetadataRecord } from '../../src/metadata/records.ts';
+import type { MetadataRecord, RecordOfType } from '../../src/metadata/records.ts';
 import { isSecurityRecord } from '../../src/metadata/security-records.ts';
 import { securityRecordFor } from './security-examples.ts';
 
@@ -23,7 +23,7 @@ export function brokerRecord(brokerId: number, incarnation = 1, rack?: string): 
   };
 }
 
-export function topicRecord(image: MetadataImage, number: number, partitions: readonly (readonly number[])[]): CreateTopicRecord {
+export function topicRecord(image: MetadataImage, number: number, partitions: readonly (readonly number[])[]): RecordOfType<'createTopic'> {
   const disks = [1, 2, 3].map((id) => ({ brokerId: id as BrokerId, directoryId: uuid<DirectoryId>(0xd0 + id) }));
   return {
     type: 'createTopic',

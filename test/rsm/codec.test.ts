@@ -8,9 +8,9 @@ import {
   MalformedRecordError,
   type RawRecord,
   type RecordCodec,
-  recordCodec,
   UnknownRecordError,
 } from '../../src/rsm/codec.ts';
+import { array, bytesOf, oneOf, optional, record, recordCodec, settings, string, struct, u32, uuid, varint } from '../../src/rsm/layout.ts';
 
 const hex = (bytes: Uint8Array) => Buffer.from(bytes).toString('hex');
 const UUID = '000102030405060708090a0b0c0dfeff';
@@ -21,15 +21,10 @@ describe('record codec', () => {
     await fc.assert(
       fc.property(fc.maxSafeNat(), fc.string({ unit: 'grapheme' }), fc.dictionary(fc.string(), fc.string()), (number, text, dictionary) => {
         const map = new Map(Object.entries(dictionary));
-        const reader = new ByteReader(
-          new ByteWriter()
-            .varint(number)
-            .string(text)
-            .strings(map)
-            .u32(number % 2 ** 32)
-            .finish(),
-        );
-        expect([reader.varint(), reader.string(), reader.strings(), reader.u32()]).toEqual([number, text, map, number % 2 ** 32]);
+        const layout = struct({ number: varint, text: string, map: settings, low: u32 });
+        const value = { number, text, map, low: number % 2 ** 32 };
+        const reader = new ByteReader(bytesOf(layout, value));
+        expect(layout.read(reader)).toEqual(value);
         reader.end();
       }),
     );
@@ -77,8 +72,8 @@ describe('record codec', () => {
 
   test('equal maps have equal bytes, in whatever order they were filled', () => {
     const entries = [['b', '1'] as const, ['a', '2'] as const, ['c', ''] as const];
-    const bytes = new ByteWriter().strings(new Map(entries)).finish();
-    expect(new ByteWriter().strings(new Map(entries.toReversed())).finish()).toEqual(bytes);
+    const bytes = bytesOf(settings, new Map(entries));
+    expect(bytesOf(settings, new Map(entries.toReversed()))).toEqual(bytes);
     expect(hex(bytes)).toBe('0301610132016201310163' + '00');
   });
 
@@ -104,7 +99,7 @@ describe('record codec', () => {
     ['a string that is not UTF-8', '02c328', (reader) => reader.string(), /not UTF-8/],
     ['a UUID that is cut off', '00'.repeat(15), (reader) => reader.uuid(), /16 bytes are needed, but only 15 are left/],
     ['an item count that exceeds the remaining bytes', '030000000000', (reader) => reader.count(2), /3 items do not fit in 5 bytes/],
-    ['a map size that exceeds the remaining bytes', '020000' + '00', (reader) => reader.strings(), /2 items do not fit in 3 bytes/],
+    ['a map size that exceeds the remaining bytes', '020000' + '00', settings.read, /2 items do not fit in 3 bytes/],
     ['input with trailing bytes', '0102', (reader) => [reader.u8(), reader.end()], /1 bytes after the end/],
     ['a header that is cut off', '000100000000', (reader) => decodeRecords(raw, reader.bytes(6)), /6 bytes are too few/],
   ])('%s is reported as malformed, with the reason', (_what, bytes, read, message) => {
@@ -114,7 +109,7 @@ describe('record codec', () => {
 
   test('an item count that exactly fits the remaining bytes is accepted', () => {
     expect(new ByteReader(new Uint8Array([3, 0, 0, 0, 0, 0, 0])).count(2)).toBe(3);
-    expect(new ByteReader(new Uint8Array([2, 0, 0, 0, 0])).strings()).toEqual(new Map([['', '']]));
+    expect(settings.read(new ByteReader(new Uint8Array([2, 0, 0, 0, 0])))).toEqual(new Map([['', '']]));
   });
 
   test('values that cannot be encoded are rejected', () => {
@@ -123,15 +118,34 @@ describe('record codec', () => {
   });
 });
 
+describe('declared values', () => {
+  const job = struct({ id: varint, owner: optional(string), state: oneOf(['open', 'done'], 'state'), tags: array(string) });
+
+  test('fields are stored in the order of their declaration, and other properties are not stored', () => {
+    const value = { tags: ['a'], state: 'done', owner: undefined, id: 5 };
+    const withMore = { ...value, more: 1 };
+    expect(hex(bytesOf(job, withMore))).toBe('050001010161');
+    expect(job.read(new ByteReader(bytesOf(job, value)))).toStrictEqual(value);
+  });
+
+  test('an unknown choice is refused by its name', () => {
+    expect(() => job.read(new ByteReader(new Uint8Array([5, 0, 2, 0])))).toThrow('The state 2 is unknown.');
+  });
+
+  test("a list's length is checked against the least size of its items", () => {
+    const list = array(struct({ id: uuid, count: varint }));
+    expect(list.read(new ByteReader(new Uint8Array([1, ...new Uint8Array(17)])))).toHaveLength(1);
+    expect(() => list.read(new ByteReader(new Uint8Array([1, ...new Uint8Array(16)])))).toThrow('1 items do not fit in 16 bytes.');
+  });
+
+  test('two records cannot share a number', () => {
+    expect(() => recordCodec({ one: record(1, {}), other: record(1, {}) }, 0)).toThrow('its own number');
+  });
+});
+
 describe('the codec of a state machine', () => {
   type Spoken = { readonly type: 'word'; readonly word: string } | { readonly type: 'pause'; readonly ms: number };
-  const codec = recordCodec<Spoken>(
-    {
-      word: { number: 1, write: (writer, { word }) => writer.string(word), read: (reader) => ({ type: 'word', word: reader.string() }) },
-      pause: { number: 7, write: (writer, { ms }) => writer.varint(ms), read: (reader) => ({ type: 'pause', ms: reader.varint() }) },
-    },
-    2,
-  );
+  const codec = recordCodec({ word: record(1, { word: string }), pause: record(7, { ms: varint }) }, 2);
   const body = new Uint8Array([5]);
 
   test('each record keeps its kind', () => {

@@ -1,79 +1,39 @@
-/**
- * The records in the log of a partition of __transaction_state. Their envelope is in src/rsm/codec.ts. All records have version 1:
- *
- *   1 status   string transactionalId, varint producerId, varint epoch, u8 hasPrevious, if so: varint producerId, varint epoch;
- *              varint timeoutMs, u8 state (its index in `transactionStates`), varint serial, varint startedAtMs, varint updatedAtMs.
- *              A state that is not open drops the partitions.
- *   2 added    string transactionalId, varint metadataIndex, partitions (see group/state/partition-key.ts)
- *   3 removed  string transactionalId
- */
+/** The records in the log of a partition of __transaction_state. src/rsm/layout.ts explains the declarations. */
+
 import { readInt32, readUint32 } from '../../base/big-endian.ts';
 import type { RecordLayout } from '../../base/sorted-records.ts';
-import { type BodyCodecs, MalformedRecordError, recordCodec } from '../../rsm/codec.ts';
-import { type PartitionKey, readPartitions, writePartitions } from '../group/state/partition-key.ts';
+import { type Layout, oneOf, optional, type RecordOf, record, recordCodec, string, struct, varint } from '../../rsm/layout.ts';
+import { partitionList } from '../group/state/partition-key.ts';
 import { isOpen, type TransactionStatus, transactionStates } from './transaction.ts';
-
-/**
- * A record in a transaction coordinator's log. It sets a transactional id's status, adds partitions to its transaction, or removes the id.
- */
-export type TransactionRecord =
-  | { readonly type: 'status'; readonly status: TransactionStatus }
-  | {
-      readonly type: 'added';
-      readonly transactionalId: string;
-      readonly metadataIndex: number;
-      readonly partitions: readonly PartitionKey[];
-    }
-  | { readonly type: 'removed'; readonly transactionalId: string };
 
 const STATUS = 1;
 const VERSION = 1;
 const ENVELOPE_BYTES = 7;
 
-const bodies: BodyCodecs<TransactionRecord> = {
-  status: {
-    number: STATUS,
-    write(w, { status }) {
-      const { previous } = status;
-      w.string(status.transactionalId).varint(status.producerId).varint(status.epoch);
-      if (previous === undefined) w.u8(0);
-      else w.u8(1).varint(previous.producerId).varint(previous.epoch);
-      w.varint(status.timeoutMs).u8(transactionStates.indexOf(status.state));
-      w.varint(status.serial).varint(status.startedAtMs).varint(status.updatedAtMs);
-    },
-    read: (r) => ({
-      type: 'status',
-      status: {
-        transactionalId: r.string(),
-        producerId: r.varint(),
-        epoch: r.varint(),
-        previous: r.u8() === 0 ? undefined : { producerId: r.varint(), epoch: r.varint() },
-        timeoutMs: r.varint(),
-        state: stateOf(r.u8()),
-        serial: r.varint(),
-        startedAtMs: r.varint(),
-        updatedAtMs: r.varint(),
-      },
-    }),
-  },
-  added: {
-    number: 2,
-    write: (w, { transactionalId, metadataIndex, partitions }) =>
-      writePartitions(w.string(transactionalId).varint(metadataIndex), partitions),
-    read(r) {
-      const record = { type: 'added' as const, transactionalId: r.string(), metadataIndex: r.varint(), partitions: [] as PartitionKey[] };
-      readPartitions(r, (key) => record.partitions.push(key));
-      return record;
-    },
-  },
-  removed: {
-    number: 3,
-    write: (w, { transactionalId }) => w.string(transactionalId),
-    read: (r) => ({ type: 'removed', transactionalId: r.string() }),
-  },
+const producer = struct({ producerId: varint, epoch: varint });
+
+const status: Layout<TransactionStatus> = struct({
+  transactionalId: string,
+  ...producer.fields,
+  previous: optional(producer),
+  timeoutMs: varint,
+  state: oneOf(transactionStates, 'transaction state'),
+  serial: varint,
+  startedAtMs: varint,
+  updatedAtMs: varint,
+});
+
+const records = {
+  /** A state that is not open drops the transaction's partitions. */
+  status: record(STATUS, { status }),
+  added: record(2, { transactionalId: string, metadataIndex: varint, partitions: partitionList }),
+  removed: record(3, { transactionalId: string }),
 };
 
-export const codec = recordCodec(bodies, VERSION);
+/** A record in a transaction coordinator's log. It sets a transactional id's status, adds partitions, or removes the id. */
+export type TransactionRecord = RecordOf<typeof records>;
+
+export const codec = recordCodec(records, VERSION);
 
 /**
  * Functions that find the end and the key (the transactional id) of an encoded record without decoding it. Every id is shorter than 16,384
@@ -102,10 +62,4 @@ function afterVarint(bytes: Uint8Array, start: number): number {
   let at = start;
   while ((bytes[at] as number) >= 0x80) at++;
   return at + 1;
-}
-
-function stateOf(number: number): TransactionStatus['state'] {
-  const state = transactionStates[number];
-  if (state === undefined) throw new MalformedRecordError(`The transaction state ${number} is unknown.`);
-  return state;
 }

@@ -3,9 +3,9 @@ import { isSameBytes } from '../../base/bytes.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { pause } from '../../base/pause.ts';
 import { CLOCK_JUMP_MS } from '../../broker/time/trusted-clock.ts';
-import { type ScheduleSettings, writeSettings } from '../../queue/schedules/changes.ts';
+import { type ScheduleSettings, scheduleSettings } from '../../queue/schedules/changes.ts';
 import { type Schedule, sizeOfSettings } from '../../queue/schedules/table.ts';
-import { ByteWriter } from '../../rsm/codec.ts';
+import { bytesOf } from '../../rsm/layout.ts';
 import { keyOf } from './calendar.ts';
 import type { Scheduler } from './scheduler.ts';
 
@@ -38,7 +38,9 @@ export async function editSchedule(scheduler: Scheduler, name: string, edit: Edi
     const settings = edit(schedule?.settings);
     if (schedule === undefined) return settings && store(scheduler, settings, firstStart(scheduler, name, nowMs), 0);
     if (settings !== undefined && keepsTicks(schedule, settings))
-      return isSameBytes(bytesOf(settings), bytesOf(schedule.settings)) ? undefined : store(scheduler, settings, 0, 0);
+      return isSameBytes(bytesOf(scheduleSettings, settings), bytesOf(scheduleSettings, schedule.settings))
+        ? undefined
+        : store(scheduler, settings, 0, 0);
     const isDraining = scheduler.nextTickOf(schedule) <= nowMs && scheduler.problemOf(schedule, nowMs) === undefined;
     if (isDraining && environment.monotonicMs() < drainedMs) continue;
     if (settings === undefined) return scheduler.write(name, { type: 'scheduleDeleted', name });
@@ -48,10 +50,6 @@ export async function editSchedule(scheduler: Scheduler, name: string, edit: Edi
 
 function keepsTicks({ settings: before }: Schedule, after: ScheduleSettings): boolean {
   return before.isPaused === after.isPaused && keyOf(before.timing) === keyOf(after.timing);
-}
-
-function bytesOf(settings: ScheduleSettings): Uint8Array {
-  return writeSettings(new ByteWriter(), settings).finish();
 }
 
 /**

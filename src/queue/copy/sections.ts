@@ -1,43 +1,20 @@
-/**
- * A mirror's copy of its source's queues in a snapshot (../snapshot.ts). changes.ts specifies `position` and `bytes`.
- *
- *   section 51  position
- *   section 52  varint parts of a state that is not whole yet, each as bytes
- *   section 53  the tail: varint fromOffset, varint toOffset, varint atMs
- */
-import { must } from '../../base/assert.ts';
-import type { SnapshotSection } from '../snapshot-section.ts';
-import { readBytes, readPosition, writeBytes, writePosition } from './changes.ts';
+/** A mirror's copy of its source's queues in a snapshot (../snapshot.ts). */
+import { array, blob, struct, varint } from '../../rsm/layout.ts';
+import { fieldSection, type SnapshotSection } from '../snapshot-section.ts';
+import { position } from './changes.ts';
+
+const chunks = array(blob);
 
 export const copySections: readonly SnapshotSection[] = [
-  {
-    number: 51,
-    isEmpty: ({ copy }) => copy === undefined,
-    write: (w, { copy }) => void writePosition(w, must(copy, 'an empty section is left out')),
-    read(r, queues) {
-      queues.copy = readPosition(r);
-    },
-  },
+  fieldSection(51, 'copy', position),
+  // The chunks of a state that is not whole yet.
   {
     number: 52,
     isEmpty: ({ parts }) => parts.length === 0,
-    write(w, { parts }) {
-      w.varint(parts.length);
-      for (const part of parts) writeBytes(w, part);
-    },
+    write: (w, { parts }) => chunks.write(w, parts),
     read(r, queues) {
-      queues.parts = Array.from({ length: r.count(1) }, () => readBytes(r));
+      queues.parts = [...chunks.read(r)];
     },
   },
-  {
-    number: 53,
-    isEmpty: ({ tail }) => tail === undefined,
-    write(w, { tail }) {
-      const { fromOffset, toOffset, atMs } = must(tail, 'an empty section is left out');
-      w.varint(fromOffset).varint(toOffset).varint(atMs);
-    },
-    read(r, queues) {
-      queues.tail = { fromOffset: r.varint(), toOffset: r.varint(), atMs: r.varint() };
-    },
-  },
+  fieldSection(53, 'tail', struct({ fromOffset: varint, toOffset: varint, atMs: varint })),
 ];

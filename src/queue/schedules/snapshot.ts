@@ -1,55 +1,62 @@
-/**
- * Section 30 of the snapshot: a topic's schedules. changes.ts specifies `settings` and `plan`.
- *
- *   varint serial, varint skipped ticks, string name and varint atMs of the last skip
- *   varint schedules, for each by name: settings, varint sinceMs, varint throughMs, varint spans, for each: varint fromMs,
- *     varint throughMs; varint lastTickMs, varint sent, varint skipped
- *   varint plans, each by partition
- *   varint deleted schedules, oldest first: string name, varint lastTickMs
- */
+/** A topic's schedules in the snapshot of its partition 0. table.ts explains the fields. */
+
 import { must } from '../../base/assert.ts';
+import { array, converted, string, struct, varint } from '../../rsm/layout.ts';
 import { type SnapshotSection, sorted } from '../snapshot-section.ts';
-import { readPlan, readSettings, writePlan, writeSettings } from './changes.ts';
+import { scheduleSettings, tickPlan } from './changes.ts';
 import { ScheduleTable, sizeOfSettings } from './table.ts';
+
+const span = converted(
+  struct({ fromMs: varint, throughMs: varint }),
+  ([fromMs, throughMs]: readonly [number, number]) => ({ fromMs, throughMs }),
+  ({ fromMs, throughMs }) => [fromMs, throughMs] as const,
+);
+
+const schedule = struct({
+  settings: scheduleSettings,
+  sinceMs: varint,
+  throughMs: varint,
+  sentSpans: array(span),
+  lastTickMs: varint,
+  sent: varint,
+  skipped: varint,
+});
+
+const section = struct({
+  serial: varint,
+  skips: struct({ count: varint, name: string, atMs: varint }),
+  /** Sorted by name. */
+  schedules: array(schedule),
+  /** Sorted by partition. */
+  plans: array(tickPlan),
+  /** Oldest first. */
+  deleted: array(struct({ name: string, lastTickMs: varint })),
+});
 
 export const schedulesSection: SnapshotSection = {
   number: 30,
   isEmpty: ({ schedules }) => schedules === undefined,
   write(w, { schedules }) {
     const { serial, skips, byName, plans, deleted } = must(schedules, 'an empty section is left out');
-    w.varint(serial).varint(skips.count).string(skips.name).varint(skips.atMs).varint(byName.size);
-    for (const [, { settings, sinceMs, throughMs, sentSpans, lastTickMs, sent, skipped }] of sorted(byName)) {
-      writeSettings(w, settings).varint(sinceMs).varint(throughMs).varint(sentSpans.length);
-      for (const span of sentSpans) w.varint(span[0]).varint(span[1]);
-      w.varint(lastTickMs).varint(sent).varint(skipped);
-    }
-    w.varint(plans.size);
-    for (const [, plan] of sorted(plans)) writePlan(w, plan);
-    w.varint(deleted.size);
-    for (const [name, lastTickMs] of deleted) w.string(name).varint(lastTickMs);
+    section.write(w, {
+      serial,
+      skips,
+      schedules: sorted(byName).map(([, each]) => each),
+      plans: sorted(plans).map(([, plan]) => plan),
+      deleted: [...deleted].map(([name, lastTickMs]) => ({ name, lastTickMs })),
+    });
   },
   read(r, queues) {
+    const { serial, skips, schedules, plans, deleted } = section.read(r);
     const table = new ScheduleTable();
-    table.serial = r.varint();
-    table.skips = { count: r.varint(), name: r.string(), atMs: r.varint() };
-    for (let left = r.count(18); left > 0; left--) {
-      const settings = readSettings(r);
-      table.bytes += sizeOfSettings(settings);
-      table.byName.set(settings.name, {
-        settings,
-        sinceMs: r.varint(),
-        throughMs: r.varint(),
-        sentSpans: Array.from({ length: r.count(2) }, () => [r.varint(), r.varint()] as const),
-        lastTickMs: r.varint(),
-        sent: r.varint(),
-        skipped: r.varint(),
-      });
+    table.serial = serial;
+    table.skips = skips;
+    for (const each of schedules) {
+      table.bytes += sizeOfSettings(each.settings);
+      table.byName.set(each.settings.name, each);
     }
-    for (let left = r.count(4); left > 0; left--) {
-      const plan = readPlan(r);
-      table.plans.set(plan.partition, plan);
-    }
-    for (let left = r.count(2); left > 0; left--) table.deleted.set(r.string(), r.varint());
+    for (const plan of plans) table.plans.set(plan.partition, plan);
+    for (const { name, lastTickMs } of deleted) table.deleted.set(name, lastTickMs);
     queues.schedules = table;
   },
 };

@@ -6,7 +6,7 @@ import { type BrokerId, type DirectoryId, encodeGroupKey, type GroupKey, type Re
 import { AssignedReplicas } from '../../../src/broker/partition/assigned-replicas.ts';
 import { Partitions } from '../../../src/broker/partition/partitions.ts';
 import { applyRecords } from '../../../src/metadata/apply.ts';
-import type { CreateTopicRecord, MetadataRecord } from '../../../src/metadata/records.ts';
+import type { MetadataRecord, RecordOfType } from '../../../src/metadata/records.ts';
 import { MetadataStore } from '../../../src/metadata/view.ts';
 import { crc32c } from '../../../src/platform/crc32c.ts';
 import type { RaftHost, ReplicaOptions } from '../../../src/raft/types.ts';
@@ -19,7 +19,7 @@ import { ManualEnvironment } from '../manual-environment.ts';
 export const brokerId = 1 as BrokerId;
 export const { directoryId } = new FakeReplica().configuration.voters[0]!;
 export const group = encodeGroupKey({ topicId, partition: 0, groupGeneration: 0 });
-export const created: CreateTopicRecord = {
+export const created: RecordOfType<'createTopic'> = {
   type: 'createTopic',
   topicId,
   name: 'orders',

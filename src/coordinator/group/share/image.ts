@@ -1,27 +1,28 @@
 /**
  * Share groups as their coordinator knows them: only the members and their topics. What a group has done with the records is in the logs of
- * the topics' partitions (ADR 33). state/records.ts and state/checkpoint.ts specify the encoding.
+ * the topics' partitions (ADR 33).
  */
 
 import { must } from '../../../base/assert.ts';
 import { PersistentMap } from '../../../metadata/persistent-map.ts';
-import type { BodyCodecs, ByteReader, ByteWriter } from '../../../rsm/codec.ts';
-import { readNames, writeNames } from '../state/names.ts';
+import type { ByteReader, ByteWriter } from '../../../rsm/codec.ts';
+import { array, boolean, map, names, type RecordOf, record, string, struct, type ValueOf, varint } from '../../../rsm/layout.ts';
 
-export interface ShareMember {
-  readonly memberId: string;
-  readonly clientId: string;
+const shareMember = struct({
+  memberId: string,
+  clientId: string,
   /** The member's address, for display. */
-  readonly host: string;
+  host: string,
   /** The member's rack. Empty if it reported none. */
-  readonly rack: string;
+  rack: string,
   /** The names of the subscribed topics, sorted. */
-  readonly topics: readonly string[];
+  topics: names,
   /** True for a worker of the SDK. It takes records from all partitions, and needs no assignment. */
-  readonly takesAll: boolean;
+  takesAll: boolean,
   /** The group's epoch when the member joined. */
-  readonly joinEpoch: number;
-}
+  joinEpoch: varint,
+});
+export type ShareMember = ValueOf<typeof shareMember>;
 
 export interface ShareGroup {
   readonly groupId: string;
@@ -47,16 +48,23 @@ export function queueKeysOf(topics: readonly string[]): readonly string[] {
 
 export type ShareGroups = PersistentMap<string, ShareGroup>;
 
-/** A share group without its members. */
-type ShareGroupDetails = Pick<ShareGroup, 'groupId' | 'epoch' | 'topics'>;
+const groupDetails = struct({ groupId: string, epoch: varint, topics: names });
+const shareMembers = array(shareMember);
+const idleTimes = map(string, varint);
+
+export const shareRecords = {
+  /** Also drops the idle times of the topics that it lacks. */
+  shareGroup: record(18, groupDetails.fields),
+  /** Also drops the idle times of the member's topics. */
+  shareMember: record(19, { groupId: string, member: shareMember }),
+  shareMemberRemoved: record(20, { groupId: string, memberId: string }),
+  shareGroupRemoved: record(21, { groupId: string }),
+  /** Replaces all of the group's idle times. */
+  shareIdle: record(60, { groupId: string, idleSince: idleTimes }),
+};
 
 /** A record in the coordinator's log that changes a share group or one of its members. */
-export type ShareRecord =
-  | ({ readonly type: 'shareGroup' } & ShareGroupDetails)
-  | { readonly type: 'shareMember'; readonly groupId: string; readonly member: ShareMember }
-  | { readonly type: 'shareMemberRemoved'; readonly groupId: string; readonly memberId: string }
-  | { readonly type: 'shareGroupRemoved'; readonly groupId: string }
-  | { readonly type: 'shareIdle'; readonly groupId: string; readonly idleSince: IdleTimes };
+export type ShareRecord = RecordOf<typeof shareRecords>;
 
 /** Applies one record to the share groups, and returns the result, or undefined if no group is left. */
 export function applyShareRecord(before: ShareGroups | undefined, record: ShareRecord): ShareGroups | undefined {
@@ -85,74 +93,21 @@ function withIdleTimes({ idleSince: _replaced, ...group }: ShareGroup, times: re
   return times.length === 0 ? group : { ...group, idleSince: new Map(times) };
 }
 
-export const shareBodies: BodyCodecs<ShareRecord> = {
-  shareGroup: { number: 18, write: writeGroup, read: (r) => ({ type: 'shareGroup', ...readGroup(r) }) },
-  shareMember: {
-    number: 19,
-    write: (w, r) => writeMember(w.string(r.groupId), r.member),
-    read: (r) => ({ type: 'shareMember', groupId: r.string(), member: readMember(r) }),
-  },
-  shareMemberRemoved: {
-    number: 20,
-    write: (w, r) => w.string(r.groupId).string(r.memberId),
-    read: (r) => ({ type: 'shareMemberRemoved', groupId: r.string(), memberId: r.string() }),
-  },
-  shareGroupRemoved: {
-    number: 21,
-    write: (w, r) => w.string(r.groupId),
-    read: (r) => ({ type: 'shareGroupRemoved', groupId: r.string() }),
-  },
-  shareIdle: {
-    number: 60,
-    write: (w, r) => writeIdleTimes(w.string(r.groupId), r.idleSince),
-    read: (r) => ({ type: 'shareIdle', groupId: r.string(), idleSince: new Map(readIdleTimes(r)) }),
-  },
-};
-
 export function writeShareGroups(w: ByteWriter, groups: ShareGroups = PersistentMap.empty()): void {
   w.varint(groups.size);
   for (const group of groups.valuesByKey()) {
-    writeGroup(w, group).varint(group.members.size);
-    for (const member of group.members.valuesByKey()) writeMember(w, member);
-    writeIdleTimes(w, group.idleSince ?? new Map());
+    groupDetails.write(w, group);
+    shareMembers.write(w, [...group.members.valuesByKey()]);
+    idleTimes.write(w, group.idleSince ?? new Map());
   }
 }
 
 /** Decodes the share groups of a checkpoint. Returns undefined if there are none. */
 export function readShareGroups(r: ByteReader, hasIdleTimes: boolean): ShareGroups | undefined {
-  const readMembers = () => Array.from({ length: r.count(7) }, () => readMember(r)).map((member) => [member.memberId, member] as const);
   const groups = Array.from({ length: r.count(4) }, () => {
-    const group = { ...readGroup(r), members: PersistentMap.from(readMembers()) };
-    return hasIdleTimes ? withIdleTimes(group, readIdleTimes(r)) : group;
+    const details = groupDetails.read(r);
+    const members = PersistentMap.from(shareMembers.read(r).map((member) => [member.memberId, member]));
+    return withIdleTimes({ ...details, members }, hasIdleTimes ? [...idleTimes.read(r)] : []);
   });
   return groups.length === 0 ? undefined : PersistentMap.from(groups.map((group) => [group.groupId, group]));
-}
-
-function writeGroup(w: ByteWriter, { groupId, epoch, topics }: ShareGroupDetails): ByteWriter {
-  return writeNames(w.string(groupId).varint(epoch), topics);
-}
-
-function readGroup(r: ByteReader): ShareGroupDetails {
-  return { groupId: r.string(), epoch: r.varint(), topics: readNames(r) };
-}
-
-function writeIdleTimes(w: ByteWriter, times: IdleTimes): void {
-  w.varint(times.size);
-  for (const [topic, sinceMs] of [...times].sort(([a], [b]) => (a < b ? -1 : 1))) w.string(topic).varint(sinceMs);
-}
-
-function readIdleTimes(r: ByteReader): (readonly [string, number])[] {
-  return Array.from({ length: r.count(2) }, () => [r.string(), r.varint()] as const);
-}
-
-function writeMember(w: ByteWriter, { memberId, clientId, host, rack, topics, takesAll, joinEpoch }: ShareMember): void {
-  writeNames(w.string(memberId).string(clientId).string(host).string(rack), topics).u8(Number(takesAll)).varint(joinEpoch);
-}
-
-function readMember(r: ByteReader): ShareMember {
-  const memberId = r.string();
-  const clientId = r.string();
-  const host = r.string();
-  const rack = r.string();
-  return { memberId, clientId, host, rack, topics: readNames(r), takesAll: r.u8() !== 0, joinEpoch: r.varint() };
 }

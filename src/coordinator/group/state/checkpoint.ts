@@ -30,11 +30,11 @@
  *     since format 8: idle times (records.ts)
  */
 
-import { must } from '../../../base/assert.ts';
 import { PersistentMap } from '../../../metadata/persistent-map.ts';
 import { ByteReader, ByteWriter, MalformedRecordError } from '../../../rsm/codec.ts';
+import { array, blob, converted, type Layout, names, struct, varint } from '../../../rsm/layout.ts';
 import { readShareGroups, writeShareGroups } from '../share/image.ts';
-import { readStreamsGroup, writeStreamsGroup } from '../streams/records.ts';
+import { streamsGroup } from '../streams/records.ts';
 import { noGroups, nothingYet, withCopied } from './apply.ts';
 import type {
   ClassicGeneration,
@@ -42,35 +42,22 @@ import type {
   CommittedOffset,
   Group,
   GroupsImage,
-  LastMarker,
   LoggedGroup,
   LoggedRecord,
   Member,
   OffsetsLog,
-  OffsetTransaction,
-  PendingOffset,
 } from './image.ts';
 import { lastActiveMs, sizeOf } from './image.ts';
 import { PackedMap, type Packing } from './packed-map.ts';
-import { type PartitionKey, readPartitions, writePartitions } from './partition-key.ts';
+import { byPartition, type PartitionKey, partitionList, partitionSet } from './partition-key.ts';
 import {
-  readBytes,
-  readClassicMember,
-  readGroup,
-  readHeld,
-  readMember,
-  readOffset,
-  readSet,
-  readTopicNames,
-  readTransaction,
-  writeBytes,
-  writeClassicMember,
-  writeGroup,
-  writeHeld,
-  writeMember,
-  writeOffset,
-  writeTopicNames,
-  writeTransaction,
+  classicMemberDetails,
+  groupDetails,
+  heldPartitions,
+  memberDetails,
+  topicNames as storedNames,
+  transaction as transactionIdentity,
+  writtenOffset,
 } from './records.ts';
 
 const FIRST_FORMAT = 1;
@@ -89,6 +76,25 @@ const FORMAT = 8;
 const TOMBSTONE = 0;
 const COMMIT = 1;
 const METADATA = 2;
+
+const committedOffset: Layout<CommittedOffset> = {
+  minBytes: 1 + writtenOffset.minBytes,
+  write: (w, committed) => writtenOffset.write(w.varint(committed.committedAtMs), committed),
+  read(r) {
+    const committedAtMs = r.varint();
+    return { ...writtenOffset.read(r), committedAtMs };
+  },
+};
+const committedOffsets = byPartition(committedOffset);
+const pendingOffsets = byPartition(array(struct({ producerId: varint, offset: committedOffset })));
+
+const groupIds = converted(
+  names,
+  (set: ReadonlySet<string>) => [...set].sort(),
+  (list) => new Set(list),
+);
+const openTransactions = array(struct({ ...transactionIdentity.fields, groupIds }));
+const lastMarkers = array(struct({ ...transactionIdentity.fields, writtenAtMs: varint }));
 
 const noPending: Group['pending'] = PersistentMap.empty();
 
@@ -127,7 +133,7 @@ export function packIdleGroups(image: GroupsImage): GroupsImage {
 /** Yields all groups, without decoding the offsets of idle ones. Those then seem to have none. */
 export function* listGroupsOf({ groups }: GroupsImage): Generator<Group, undefined> {
   for (const stored of groups.storedByKey())
-    yield stored instanceof Uint8Array ? Object.assign(readGroup(new ByteReader(stored)), nothingYet) : stored;
+    yield stored instanceof Uint8Array ? Object.assign(groupDetails.read(new ByteReader(stored)), nothingYet) : stored;
 }
 
 export function encodeGroups(image: GroupsImage): Uint8Array {
@@ -164,39 +170,39 @@ export function decodeGroups(bytes: Uint8Array): GroupsImage {
 }
 
 function writeWholeGroup(w: ByteWriter, group: Group): void {
-  writeGroup(w, group);
+  groupDetails.write(w, group);
   w.varint(group.members.size);
   for (const member of group.members.valuesByKey()) {
-    writeMember(w, member);
-    writePartitions(w.varint(member.epoch), member.target);
-    writeHeld(w, member.held);
-    writeBytes(w, member.assignmentData ?? new Uint8Array());
+    memberDetails.write(w, member);
+    partitionSet.write(w.varint(member.epoch), member.target);
+    heldPartitions.write(w, member.held);
+    blob.write(w, member.assignmentData ?? new Uint8Array());
   }
   writeClassic(w, group.classic);
-  writePartitions(w, group.offsets.keys(), (key) => writeCommitted(w, must(group.offsets.get(key), 'a key of the map', key)));
-  writePending(w, group.pending);
+  committedOffsets.write(w, group.offsets);
+  pendingOffsets.write(w, group.pending);
   w.u8(Number(group.streams !== undefined));
-  if (group.streams !== undefined) writeStreamsGroup(w, group.streams);
-  writePartitions(w, copiedOf(group));
+  if (group.streams !== undefined) streamsGroup.write(w, group.streams);
+  partitionList.write(w, copiedOf(group));
 }
 
 function readWholeGroup(r: ByteReader, format: number): Group {
   const group = {
-    ...readGroup(r),
+    ...groupDetails.read(r),
     members: readMembers(r, format),
     classic: format >= CLASSIC_FORMAT ? readClassic(r) : undefined,
-    offsets: readOffsets(r),
-    pending: format >= TRANSACTIONS_FORMAT ? readPending(r) : noPending,
-    ...(format >= STREAMS_FORMAT && r.u8() !== 0 && { streams: readStreamsGroup(r) }),
+    offsets: PersistentMap.from(committedOffsets.read(r)),
+    pending: format >= TRANSACTIONS_FORMAT ? PersistentMap.from(pendingOffsets.read(r)) : noPending,
+    ...(format >= STREAMS_FORMAT && r.u8() !== 0 && { streams: streamsGroup.read(r) }),
   };
-  return format >= STREAMS_FORMAT ? withCopied(group, readSet(r)) : group;
+  return format >= STREAMS_FORMAT ? withCopied(group, partitionSet.read(r)) : group;
 }
 
 function readMembers(r: ByteReader, format: number): Group['members'] {
   let members = PersistentMap.empty<string, Member>();
   for (let left = r.count(10); left > 0; left--) {
-    const member = { ...readMember(r), epoch: r.varint(), target: readSet(r), held: readHeld(r) };
-    const assignmentData = format >= DATA_FORMAT ? readBytes(r) : undefined;
+    const member = { ...memberDetails.read(r), epoch: r.varint(), target: partitionSet.read(r), held: heldPartitions.read(r) };
+    const assignmentData = format >= DATA_FORMAT ? blob.read(r) : undefined;
     members = members.with(member.memberId, assignmentData?.length ? { ...member, assignmentData } : member);
   }
   return members;
@@ -207,8 +213,8 @@ function writeClassic(w: ByteWriter, classic: ClassicGeneration | undefined): vo
   if (classic === undefined) return;
   w.string(classic.leader).u8(Number(classic.isOver)).varint(classic.members.size);
   for (const member of classic.members.valuesByKey()) {
-    writeClassicMember(w, member);
-    writeBytes(w, member.assignment);
+    classicMemberDetails.write(w, member);
+    blob.write(w, member.assignment);
   }
 }
 
@@ -218,68 +224,26 @@ function readClassic(r: ByteReader): ClassicGeneration | undefined {
   const isOver = r.u8() !== 0;
   let members = PersistentMap.empty<string, ClassicMember>();
   for (let left = r.count(8); left > 0; left--) {
-    const member = { ...readClassicMember(r), assignment: readBytes(r) };
+    const member = { ...classicMemberDetails.read(r), assignment: blob.read(r) };
     members = members.with(member.memberId, member);
   }
   return { leader, isOver, members };
 }
 
-function readOffsets(r: ByteReader): Group['offsets'] {
-  let offsets = PersistentMap.empty<PartitionKey, CommittedOffset>();
-  readPartitions(r, (key) => {
-    offsets = offsets.with(key, readCommitted(r));
-  });
-  return offsets;
-}
-
-function writeCommitted(w: ByteWriter, committed: CommittedOffset): void {
-  writeOffset(w.varint(committed.committedAtMs), committed);
-}
-
-function readCommitted(r: ByteReader): CommittedOffset {
-  const committedAtMs = r.varint();
-  return { ...readOffset(r), committedAtMs };
-}
-
-function writePending(w: ByteWriter, pending: Group['pending']): void {
-  writePartitions(w, pending.keys(), (key) => {
-    const waiting = must(pending.get(key), 'a key of the map', key);
-    w.varint(waiting.length);
-    for (const { producerId, offset } of waiting) writeCommitted(w.varint(producerId), offset);
-  });
-}
-
-function readPending(r: ByteReader): Group['pending'] {
-  let pending = noPending;
-  const readOne = (): PendingOffset => ({ producerId: r.varint(), offset: readCommitted(r) });
-  readPartitions(r, (key) => {
-    pending = pending.with(key, Array.from({ length: r.count(7) }, readOne));
-  });
-  return pending;
-}
-
 function writeTransactions(w: ByteWriter, { transactions, markers }: GroupsImage): void {
-  w.varint(transactions.size);
-  for (const transaction of transactions.valuesByKey()) {
-    writeTransaction(w, transaction).varint(transaction.groupIds.size);
-    for (const groupId of [...transaction.groupIds].sort()) w.string(groupId);
-  }
-  w.varint(markers.size);
-  for (const marker of markers.valuesByKey()) writeTransaction(w, marker).varint(marker.writtenAtMs);
+  openTransactions.write(w, [...transactions.valuesByKey()]);
+  lastMarkers.write(w, [...markers.valuesByKey()]);
 }
 
 function readTransactions(r: ByteReader): Omit<GroupsImage, 'groups'> {
-  const readGroupIds = () => new Set(Array.from({ length: r.count(1) }, () => r.string()));
-  const transactions = Array.from({ length: r.count(4) }, (): OffsetTransaction => ({ ...readTransaction(r), groupIds: readGroupIds() }));
-  const markers = Array.from({ length: r.count(4) }, (): LastMarker => ({ ...readTransaction(r), writtenAtMs: r.varint() }));
   return {
-    transactions: PersistentMap.from(transactions.map((each) => [`${each.producerId}`, each])),
-    markers: PersistentMap.from(markers.map((each) => [`${each.producerId}`, each])),
+    transactions: PersistentMap.from(openTransactions.read(r).map((each) => [`${each.producerId}`, each])),
+    markers: PersistentMap.from(lastMarkers.read(r).map((each) => [`${each.producerId}`, each])),
   };
 }
 
 function writeOffsetsLog(w: ByteWriter, { endOffset, clockMs, topicNames, groups }: OffsetsLog): void {
-  writeTopicNames(w.varint(endOffset).varint(clockMs), topicNames);
+  storedNames.write(w.varint(endOffset).varint(clockMs), topicNames);
   w.varint(groups.size);
   for (const stored of groups.storedByKey()) {
     if (stored instanceof Uint8Array) w.bytes(stored);
@@ -304,7 +268,7 @@ function writeLoggedGroup(w: ByteWriter, { groupId, records }: LoggedGroup): voi
 function readOffsetsLog(r: ByteReader): OffsetsLog {
   const endOffset = r.varint();
   const clockMs = r.varint();
-  const topicNames = PersistentMap.from(readTopicNames(r));
+  const topicNames = PersistentMap.from(storedNames.read(r));
   let groups = PackedMap.empty<LoggedGroup>();
   for (let left = r.count(2); left > 0; left--) {
     const group = readLoggedGroup(r);

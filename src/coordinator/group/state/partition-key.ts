@@ -1,6 +1,9 @@
 /** A string key for a partition, and the binary encoding of sets of partitions. */
+
+import { must } from '../../../base/assert.ts';
 import type { TopicId } from '../../../base/ids.ts';
 import type { ByteReader, ByteWriter } from '../../../rsm/codec.ts';
+import type { Layout } from '../../../rsm/layout.ts';
 
 declare const brand: unique symbol;
 
@@ -37,10 +40,34 @@ export function byTopic(keys: Iterable<PartitionKey>): Map<TopicId, number[]> {
 }
 
 /**
- * Encodes a set of partitions: varint topics, for each in order: uuid, varint partitions, for each: varint partition, and what `also`
- * writes.
+ * Stores values by partition: varint topics, for each in order: uuid, varint partitions, for each in order: varint partition, the value.
  */
-export function writePartitions(w: ByteWriter, keys: Iterable<PartitionKey>, also?: (key: PartitionKey) => void): void {
+export function byPartition<Value>(layout: Layout<Value>): Layout<ReadonlyMap<PartitionKey, Value>> {
+  return {
+    minBytes: 1,
+    write: (w, values) => writePartitions(w, values.keys(), (key) => layout.write(w, must(values.get(key), 'a key of the map', key))),
+    read(r) {
+      const values = new Map<PartitionKey, Value>();
+      readPartitions(r, (key) => values.set(key, layout.read(r)));
+      return values;
+    },
+  };
+}
+
+/** Like {@link byPartition}, without values. */
+export const partitionList: Layout<readonly PartitionKey[], Iterable<PartitionKey>> = {
+  minBytes: 1,
+  write: (w, keys) => writePartitions(w, keys),
+  read(r) {
+    const keys: PartitionKey[] = [];
+    readPartitions(r, (key) => keys.push(key));
+    return keys;
+  },
+};
+
+export const partitionSet: Layout<ReadonlySet<PartitionKey>> = { ...partitionList, read: (r) => new Set(partitionList.read(r)) };
+
+function writePartitions(w: ByteWriter, keys: Iterable<PartitionKey>, also?: (key: PartitionKey) => void): void {
   const topics = byTopic(keys);
   w.varint(topics.size);
   for (const [topicId, numbers] of topics) {
@@ -52,7 +79,7 @@ export function writePartitions(w: ByteWriter, keys: Iterable<PartitionKey>, als
   }
 }
 
-export function readPartitions(r: ByteReader, visit: (key: PartitionKey) => void): void {
+function readPartitions(r: ByteReader, visit: (key: PartitionKey) => void): void {
   for (let topics = r.count(17); topics > 0; topics--) {
     const topicId = r.uuid() as TopicId;
     for (let left = r.count(1); left > 0; left--) visit(partitionKey(topicId, r.varint()));

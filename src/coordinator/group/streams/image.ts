@@ -1,11 +1,13 @@
 /**
  * The state that a streams group (KIP-1071) has in addition to the epochs and offsets of every group: its topology, its members and their
- * tasks. state/records.ts and state/checkpoint.ts specify the encoding.
+ * tasks. records.ts has the encoding.
  */
+
 import { must, unreachable } from '../../../base/assert.ts';
 import type { TopicId } from '../../../base/ids.ts';
 import { PersistentMap } from '../../../metadata/persistent-map.ts';
 import { layOut, type TopologyLayout } from './layout.ts';
+import type { StreamsRecord } from './records.ts';
 import type { Role, TaskId, Tasks } from './tasks.ts';
 import type { Topology } from './topology.ts';
 
@@ -82,17 +84,6 @@ export interface HeldTask {
   /** `offered` until the member reports that it runs the task. `revoked` until it reports that it no longer does. */
   readonly state: 'offered' | 'owned' | 'revoked';
 }
-
-/**
- * A record in the coordinator's log that changes a streams group: its topology, its settings, a member, or a member's target or held tasks.
- */
-export type StreamsRecord = { readonly groupId: string } & (
-  | { readonly type: 'streamsTopology'; readonly topology: Topology }
-  | ({ readonly type: 'streamsGroup' } & StreamsDetails)
-  | { readonly type: 'streamsMember'; readonly member: StreamsMemberDetails }
-  | { readonly type: 'streamsTarget'; readonly memberId: string; readonly tasks: Tasks }
-  | ({ readonly type: 'streamsHeld'; readonly memberId: string } & TaskHoldings)
-);
 
 export const NOTHING_HELD: TaskHoldings = { epoch: 0, previousEpoch: 0, held: new Map() };
 
