@@ -26,7 +26,7 @@ export interface CallOptions {
 }
 
 /**
- * The header of a unary Admin call that holds the latest index of the metadata log that the caller has seen. The broker responds only once
+ * The header of a unary call that holds the latest index of the metadata log that the caller has seen. The broker responds only once
  * it has reached that index, so that a client sees its own changes.
  */
 export const METADATA_INDEX_HEADER = 'flotilla-metadata-index';

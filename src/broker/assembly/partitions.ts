@@ -62,7 +62,13 @@ export function assemblePartitions(assemblyContext: AssemblyContext): HostedPart
     fetchRetained({ broker, others }, topicId),
   );
   const partitions = new Partitions(brokerId, metadata, () => assemblyContext.host.keepAlive());
-  const others = new BrokerChannels({ brokerId, connect, environment, addressOf: (id) => addressOf(metadata.image, localBroker, id) });
+  const others = new BrokerChannels({
+    brokerId,
+    connect,
+    ownService: assemblyContext.dispatcher,
+    environment,
+    addressOf: (id) => addressOf(metadata.image, localBroker, id),
+  });
   const transactions = assembleTransactions(assemblyContext, { partitions, groups: coordinators, others, clock });
   const late = createLateModules();
   const remote = assembleRemoteStorage(assemblyContext, clock, late);

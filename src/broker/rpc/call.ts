@@ -1,11 +1,25 @@
 /** Converts a gRPC call to the form that operations use. */
+
+import type { DescMethod, MessageInitShape, MessageShape } from '@bufbuild/protobuf';
+import type { BrokerId } from '../../base/ids.ts';
 import type { CallContext } from '../../rpc/types.ts';
 import { BROKER } from '../../security/principal.ts';
-import type { Call } from '../operations/call.ts';
+import type { Call, CallLimits } from '../operations/call.ts';
 import { callerOf } from './wire.ts';
 
 /** Marks a call of one broker to another on behalf of a client. */
 export const FORWARDED_HEADER = 'flotilla-forwarded';
+
+/**
+ * Calls a unary method of a broker, which may be this one. That broker answers or refuses, and does not forward the call.
+ * @throws The error in the response, BROKER_NOT_AVAILABLE, NETWORK_EXCEPTION, REQUEST_TIMED_OUT, ABORTED.
+ */
+export type CallPeer = <M extends DescMethod>(
+  broker: BrokerId,
+  method: M,
+  fields: MessageInitShape<M['input']>,
+  limits: CallLimits,
+) => Promise<MessageShape<M['output']>>;
 
 /** Builds an operation's {@link Call}. Pass `forwarded` if the request message carries the flag instead of the header. */
 export function callOf(

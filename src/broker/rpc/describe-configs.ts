@@ -1,36 +1,31 @@
 /** DescribeConfigs of the Admin service. */
+
 import { create } from '@bufbuild/protobuf';
 import { FlotillaError } from '../../base/errors.ts';
 import type { BrokerId } from '../../base/ids.ts';
 import {
   Admin,
   type DescribeConfigsRequest,
-  DescribeConfigsResponseSchema,
   type DescribedConfig,
   DescribedConfigSchema,
   ConfigSource as WireSource,
 } from '../../gen/flotilla/v1/admin_pb.ts';
-import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
 import type { DynamicConfig } from '../config/dynamic-config.ts';
 import { MAX_BATCH_BYTES } from '../config/keys.ts';
 import { type ConfigOwner, describeConfigs, describedElsewhere } from '../operations/configs/describe-configs.ts';
 import type { ClusterContext, DescribedSetting } from '../operations/other-brokers.ts';
-import { callOf } from './call.ts';
-import { errorForClient } from './wire.ts';
+import { operationHandler } from './operation-handler.ts';
 
 export function describeConfigsHandler(cluster: ClusterContext, dynamic: DynamicConfig): [string, UnaryHandler] {
   const { broker } = cluster;
-  return unaryHandler(Admin.method.describeConfigs, async (request, call) => {
-    try {
-      const of = ownerFromWire(request.of);
-      const settings = await describeConfigs(cluster, dynamic, callOf(call, request), of);
-      // A topic's settings are shown on top of the defaults of the responding broker.
-      const brokerId = of.type === 'broker' ? of.brokerId : of.type === 'topic' ? broker.config.nodeId : 0;
-      const largestBatchBytes = of.type === 'topic' ? Math.min(broker.config.topicDefaults.largestBatchBytes, MAX_BATCH_BYTES) : 0;
-      return create(DescribeConfigsResponseSchema, { brokerId, largestBatchBytes, configs: settings.map(settingToWire) });
-    } catch (error) {
-      return create(DescribeConfigsResponseSchema, { error: errorForClient(broker, call.listener, error) });
-    }
+  return operationHandler(broker, Admin.method.describeConfigs, async (request, call) => {
+    const of = ownerFromWire(request.of);
+    const settings = await describeConfigs(cluster, dynamic, call, of);
+    // A topic's settings are shown on top of the defaults of the responding broker.
+    const brokerId = of.type === 'broker' ? of.brokerId : of.type === 'topic' ? broker.config.nodeId : 0;
+    const largestBatchBytes = of.type === 'topic' ? Math.min(broker.config.topicDefaults.largestBatchBytes, MAX_BATCH_BYTES) : 0;
+    return { brokerId, largestBatchBytes, configs: settings.map(settingToWire) };
   });
 }
 

@@ -9,42 +9,37 @@ import {
   Admin,
   AssumedChangeSchema,
   type AssumedChange as AssumedOnWire,
-  DescribeTopicResponseSchema,
   PartitionDescriptionSchema,
   type PartitionDescription as PartitionOnWire,
   SegmentDescriptionSchema,
 } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
-import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
 import type { AssumedChange, ClusterContext, LeaderLogDescription, PartitionDescription } from '../operations/other-brokers.ts';
 import { describeTopic } from '../operations/topics/describe-topic.ts';
 import { SharedNotLeaderErrors } from '../partition/not-leader.ts';
-import { callOf } from './call.ts';
 import { loadFromWire, loadToWire } from './load.ts';
+import { operationHandler } from './operation-handler.ts';
 import { configEntries, mirrorFieldsToWire, recoveriesToWire } from './topic-view.ts';
-import { errorForClient, fromWireError, toWireError } from './wire.ts';
+import { fromWireError, toWireError } from './wire.ts';
 
 export function describeTopicHandler(cluster: ClusterContext): [string, UnaryHandler] {
   const { broker } = cluster;
-  return unaryHandler(Admin.method.describeTopic, async (request, call) => {
+  return operationHandler(broker, Admin.method.describeTopic, async (request, call) => {
     const { name, includeSegments } = request;
-    try {
-      const assumed = request.assumed && assumedFromWire(request.assumed);
-      const { topic, partitions } = await describeTopic(cluster, callOf(call, request), { name, includeSegments, assumed });
-      const onWire: PartitionOnWire[] = [];
-      for await (const slice of slicesOf(partitions, broker.environment))
-        for (const partition of slice) onWire.push(partitionToWire(partition, broker.metadata.image, call.listener));
-      return create(DescribeTopicResponseSchema, {
-        name: topic.name,
-        topicId: topicIdToBytes(topic.topicId),
-        configs: configEntries(topic.configs),
-        partitions: onWire,
-        ...mirrorFieldsToWire(topic),
-      });
-    } catch (error) {
-      return create(DescribeTopicResponseSchema, { name, error: errorForClient(broker, call.listener, error) });
-    }
+    const assumed = request.assumed && assumedFromWire(request.assumed);
+    const { topic, partitions } = await describeTopic(cluster, call, { name, includeSegments, assumed });
+    const onWire: PartitionOnWire[] = [];
+    for await (const slice of slicesOf(partitions, broker.environment))
+      for (const partition of slice) onWire.push(partitionToWire(partition, broker.metadata.image, call.caller.listener));
+    return {
+      name: topic.name,
+      topicId: topicIdToBytes(topic.topicId),
+      configs: configEntries(topic.configs),
+      partitions: onWire,
+      ...mirrorFieldsToWire(topic),
+    };
   });
 }
 

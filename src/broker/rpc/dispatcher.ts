@@ -32,7 +32,7 @@ import { BROKER } from '../../security/principal.ts';
 import { toFlotillaError } from '../operations/failures.ts';
 import { RequestCounts } from '../operations/health/request-counts.ts';
 
-const services: readonly DescService[] = [
+const clientServices = [
   Data,
   Groups,
   Queues,
@@ -46,6 +46,8 @@ const services: readonly DescService[] = [
   BackupCatalog,
   Restores,
   Links,
+];
+const peerServices = new Set<DescService>([
   Controller,
   Raft,
   TransactionPeers,
@@ -57,21 +59,10 @@ const services: readonly DescService[] = [
   LinkCutPeers,
   QueuePeers,
   SchedulePeers,
-];
+]);
 
 /** Whether the method belongs to a service that only brokers may call. */
-export const isBetweenBrokers = ({ parent }: DescMethod) =>
-  parent === Raft ||
-  parent === Controller ||
-  parent === TransactionPeers ||
-  parent === SchemaPeers ||
-  parent === BackupPeers ||
-  parent === RestorePeers ||
-  parent === RecoveryPeers ||
-  parent === LinkPeers ||
-  parent === LinkCutPeers ||
-  parent === QueuePeers ||
-  parent === SchedulePeers;
+export const isBetweenBrokers = ({ parent }: DescMethod) => peerServices.has(parent);
 
 /**
  * Returns true if the method is served only on the listeners for brokers. Identify is served everywhere, because a broker calls it before
@@ -94,7 +85,7 @@ export class Dispatcher implements RpcService {
   constructor(clock: Pick<Clock, 'monotonicMs'>, forBrokers?: ReadonlySet<string>) {
     this.#clock = clock;
     this.#forBrokers = forBrokers;
-    for (const { methods } of services) {
+    for (const { methods } of [...clientServices, ...peerServices]) {
       for (const method of methods) {
         const key = methodKey(method);
         if (method.methodKind === 'unary') this.unary.set(key, this.#unaryFor(method, key));

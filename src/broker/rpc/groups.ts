@@ -78,10 +78,10 @@ function handlersOfOffsets(context: BrokerContext, groups: GroupOperations): [st
     operationHandler(
       context,
       method.commitOffsets,
-      async ({ groupId, memberId, memberEpoch, offsets, timeoutMs, transaction: producer, isStart }, call) => {
+      async ({ groupId, memberId, memberEpoch, offsets, transaction: producer, isStart }, call) => {
         const transaction = producer && !isStart ? { ...producerFromWire(producer), adds: true } : undefined;
         const commit = { groupId, memberId, memberEpoch, offsets: offsetsFromWire(offsets), transaction, isStart };
-        const outcomes = await groups.commitOffsets(commit, { ...call, timeoutMs });
+        const outcomes = await groups.commitOffsets(commit, call);
         const results = outcomes.map((outcome) =>
           'error' in outcome
             ? { offset: -1n, error: errorForClient(context, call.caller.listener, outcome.error) }
@@ -90,8 +90,8 @@ function handlersOfOffsets(context: BrokerContext, groups: GroupOperations): [st
         return { results };
       },
     ),
-    operationHandler(context, method.fetchOffsets, async ({ groupId, partitions, timeoutMs, requireStable }, call) => {
-      const args = [groupId, keysFromWire(partitions), { ...call, timeoutMs }] as const;
+    operationHandler(context, method.fetchOffsets, async ({ groupId, partitions, requireStable }, call) => {
+      const args = [groupId, keysFromWire(partitions), call] as const;
       const offsets = requireStable ? await groups.fetchStableOffsets(...args) : (await groups.fetchOffsets(...args)).committed;
       return { offsets: offsets.map((each) => offsetToWire(each, context.metadata.image)) };
     }),

@@ -31,7 +31,7 @@ import { StoreReportSchema } from '../../gen/flotilla/v1/tiers_pb.ts';
 import { FEATURE_LEVEL, MIN_FEATURE_LEVEL } from '../../metadata/feature-levels.ts';
 import type { MetadataImage } from '../../metadata/image.ts';
 import type { DiskSpaceLevel, RaftHost } from '../../raft/types.ts';
-import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
 import type { Caller } from '../access/caller.ts';
 import type { CertificateInUse } from '../access/certificate.ts';
 import type { DiskMonitor } from '../maintenance/disk-monitor.ts';
@@ -47,7 +47,7 @@ import type { HotKeys } from '../partition/hot-keys.ts';
 import type { TrustedClock } from '../time/trusted-clock.ts';
 import { balancerToWire } from './balancer.ts';
 import { topicLoadToWire } from './load.ts';
-import { callerOf, errorForClient } from './wire.ts';
+import { operationHandler } from './operation-handler.ts';
 
 /** How many problems of one kind are listed. The rest are only counted. */
 const MAX_PROBLEMS = 1_000;
@@ -73,19 +73,14 @@ export interface HealthOptions {
 
 export function healthHandler(options: HealthOptions): [string, UnaryHandler] {
   const { context } = options;
-  return unaryHandler(Admin.method.health, async ({ includeReplicas }, call) => {
-    try {
-      const caller = callerOf(call);
-      context.authorizer.require(caller, 'describe-health');
-      const response = ownHealth(options);
-      response.flaws = flawsOf(context, caller).map((flaw) => create(FlawSchema, flaw));
-      const balancer = options.balancer();
-      response.balancer = balancer && balancerToWire(balancer, (topic) => context.authorizer.allows(caller, 'describe-topic', topic));
-      if (includeReplicas) addReplicas(response, caller, options);
-      return response;
-    } catch (error) {
-      return create(HealthResponseSchema, { error: errorForClient(context, call.listener, error) });
-    }
+  return operationHandler(context, Admin.method.health, ({ includeReplicas }, { caller }) => {
+    context.authorizer.require(caller, 'describe-health');
+    const response = ownHealth(options);
+    response.flaws = flawsOf(context, caller).map((flaw) => create(FlawSchema, flaw));
+    const balancer = options.balancer();
+    response.balancer = balancer && balancerToWire(balancer, (topic) => context.authorizer.allows(caller, 'describe-topic', topic));
+    if (includeReplicas) addReplicas(response, caller, options);
+    return response;
   });
 }
 

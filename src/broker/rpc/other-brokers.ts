@@ -1,28 +1,25 @@
 /** Calls other brokers, over one channel per broker that is opened on first use. */
 
-import { create, type DescMethod, type MessageInitShape, type MessageShape } from '@bufbuild/protobuf';
+import { create, type DescMethod, type Message, type MessageShape } from '@bufbuild/protobuf';
+import { must } from '../../base/assert.ts';
 import type { Environment } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { formatGroupName } from '../../base/group-name.ts';
 import type { BrokerId } from '../../base/ids.ts';
-import {
-  Admin,
-  DeleteRecordsRequestSchema,
-  DescribeConfigsRequestSchema,
-  DescribeTopicRequestSchema,
-  TransferLeaderRequestSchema,
-} from '../../gen/flotilla/v1/admin_pb.ts';
+import { withTimeout } from '../../base/timeout.ts';
+import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
-import { DescribeGroupRequestSchema, Groups, ListGroupsRequestSchema } from '../../gen/flotilla/v1/group_pb.ts';
+import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
 import { HealthRequestSchema } from '../../gen/flotilla/v1/health_pb.ts';
 import { DescribeReplicasRequestSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
-import type { CallOptions, Connect, RpcChannel } from '../../rpc/types.ts';
+import { type CallContext, type Connect, methodKey, type RpcChannel, type RpcService } from '../../rpc/types.ts';
+import { BROKER } from '../../security/principal.ts';
 import type { SchemasLeader } from '../coordinators/schemas/leader.ts';
 import type { TransactionPeer } from '../coordinators/transactions/peer.ts';
 import type { CallLimits } from '../operations/call.ts';
 import type { OtherBrokers } from '../operations/other-brokers.ts';
 import type { PeerClocksOptions } from '../time/peer-clocks.ts';
-import { FORWARDED_HEADER } from './call.ts';
+import { type CallPeer, FORWARDED_HEADER } from './call.ts';
 import { settingFromWire } from './describe-configs.ts';
 import { assumedToWire, partitionsFromWire } from './describe-topic.ts';
 import { remoteLeader } from './schemas.ts';
@@ -33,6 +30,8 @@ export interface BrokerChannelsOptions {
   /** This broker's id, which is sent with forwarded calls. */
   readonly brokerId: BrokerId;
   readonly connect: Connect;
+  /** Serves the calls that this broker makes to itself. */
+  readonly ownService: Pick<RpcService, 'unary'>;
   readonly environment: Environment;
   /** Returns a broker's peer address, or undefined if it is unknown. */
   readonly addressOf: (broker: BrokerId) => string | undefined;
@@ -56,7 +55,7 @@ export class BrokerChannels implements OtherBrokers {
   }
 
   schemasLeader(broker: BrokerId): SchemasLeader {
-    return remoteLeader(this.channelTo(broker));
+    return remoteLeader(this.callPeer, broker);
   }
 
   close(): void {
@@ -66,45 +65,28 @@ export class BrokerChannels implements OtherBrokers {
   }
 
   describeTopic: OtherBrokers['describeTopic'] = async (broker, { name, includeSegments, assumed }, limits) => {
-    const { timeoutMs } = limits;
-    const request = create(DescribeTopicRequestSchema, {
-      name,
-      includeSegments,
-      timeoutMs,
-      ...(assumed && { assumed: assumedToWire(assumed) }),
-    });
-    const { partitions } = await this.#forward(broker, limits, (channel, options) =>
-      channel.unary(Admin.method.describeTopic, request, options),
-    );
+    const request = { name, includeSegments, timeoutMs: limits.timeoutMs, ...(assumed && { assumed: assumedToWire(assumed) }) };
+    const { partitions } = await this.callPeer(broker, Admin.method.describeTopic, request, limits);
     return partitionsFromWire(partitions);
   };
 
   deleteRecords: OtherBrokers['deleteRecords'] = async (broker, { topic, partition, beforeOffset }, limits) => {
-    const { timeoutMs } = limits;
-    const request = create(DeleteRecordsRequestSchema, { topic, partition, beforeOffset: BigInt(beforeOffset), timeoutMs });
-    const { logStartOffset } = await this.#forward(broker, limits, (channel, options) =>
-      channel.unary(Admin.method.deleteRecords, request, options),
-    );
+    const request = { topic, partition, beforeOffset: BigInt(beforeOffset), timeoutMs: limits.timeoutMs };
+    const { logStartOffset } = await this.callPeer(broker, Admin.method.deleteRecords, request, limits);
     return Number(logStartOffset);
   };
 
   transferLeadership: OtherBrokers['transferLeadership'] = async (broker, { topic, partition, to }, limits) => {
-    const { timeoutMs } = limits;
-    const request = create(TransferLeaderRequestSchema, { topic, partition, toBroker: to, timeoutMs });
-    await this.#forward(broker, limits, (channel, options) => channel.unary(Admin.method.transferLeader, request, options));
+    await this.callPeer(broker, Admin.method.transferLeader, { topic, partition, toBroker: to, timeoutMs: limits.timeoutMs }, limits);
   };
 
   connectedClients: OtherBrokers['connectedClients'] = async (broker, groupId, limits) => {
-    const request = create(DescribeGroupRequestSchema, { groupId });
-    const { members } = await this.#forward(broker, limits, (channel, options) =>
-      channel.unary(Groups.method.describeGroup, request, options),
-    );
+    const { members } = await this.callPeer(broker, Groups.method.describeGroup, { groupId }, limits);
     return members.filter(({ connected }) => connected).map(({ clientId }) => clientId);
   };
 
   groupOffsets: OtherBrokers['groupOffsets'] = async (broker, limits) => {
-    const request = create(ListGroupsRequestSchema, { includePositions: true });
-    const { groups } = await this.#forward(broker, limits, (channel, options) => channel.unary(Groups.method.listGroups, request, options));
+    const { groups } = await this.callPeer(broker, Groups.method.listGroups, { includePositions: true }, limits);
     return groups.map(({ groupId, positions }) => ({ group: groupId, topics: positions?.topics ?? [] }));
   };
 
@@ -116,43 +98,43 @@ export class BrokerChannels implements OtherBrokers {
   };
 
   describeConfigs: OtherBrokers['describeConfigs'] = async (broker, limits) => {
-    const { timeoutMs } = limits;
-    const request = create(DescribeConfigsRequestSchema, { of: { case: 'brokerId', value: broker }, timeoutMs });
-    const { configs } = await this.#forward(broker, limits, (channel, options) =>
-      channel.unary(Admin.method.describeConfigs, request, options),
-    );
+    const of = { case: 'brokerId', value: broker } as const;
+    const { configs } = await this.callPeer(broker, Admin.method.describeConfigs, { of, timeoutMs: limits.timeoutMs }, limits);
     return configs.map(settingFromWire);
   };
 
   clockOf: PeerClocksOptions['clockOf'] = async (broker, limits) => {
-    const { clockMs } = await this.channelTo(broker).unary(Admin.method.health, create(HealthRequestSchema), limits);
+    const { clockMs } = await this.#channelTo(broker).unary(Admin.method.health, create(HealthRequestSchema), limits);
     return Number(clockMs);
   };
 
   settledTo: OtherBrokers['settledTo'] = async (broker, { topic, partition, replicaId }, limits) => {
     const request = create(DescribeReplicasRequestSchema, { group: formatGroupName({ topic, partition }) });
-    const { replicas } = await this.channelTo(broker).unary(Admin.method.describeReplicas, request, limits);
+    const { replicas } = await this.#channelTo(broker).unary(Admin.method.describeReplicas, request, limits);
     const replica = replicas.find((each) => each.replicaId === BigInt(replicaId) && each.notOpen === '' && each.quarantined === '');
     return Number(replica?.settledTo ?? 0n);
   };
 
-  /** Calls a unary method on another broker, and throws the error in its response, if there is one. */
-  callPeer = <M extends DescMethod>(broker: BrokerId, method: M, fields: MessageInitShape<M['input']>, limits: CallLimits) => {
-    type Response = MessageShape<M['output']> & { readonly error?: WireError };
-    const request = create<M['input']>(method.input, fields);
-    return this.#forward(broker, limits, (channel, options) => channel.unary(method, request, options) as Promise<Response>);
+  callPeer: CallPeer = async (broker, method, fields, limits) => {
+    const { brokerId } = this.#options;
+    const request = create(method.input, fields);
+    const headers = { [FORWARDED_HEADER]: String(brokerId) };
+    const response = await (broker === brokerId
+      ? this.#callHere(method, request, headers, limits)
+      : this.#channelTo(broker).unary<DescMethod>(method, request, { ...limits, headers }));
+    const { error } = response as { readonly error?: WireError };
+    if (error !== undefined) throw fromWireError(error);
+    return response as MessageShape<(typeof method)['output']>;
   };
 
-  /** Forwards a request to another broker. */
-  async #forward<A extends { readonly error?: WireError | undefined }>(
-    broker: BrokerId,
-    limits: CallLimits,
-    call: (channel: RpcChannel, options: CallOptions) => Promise<A>,
-  ): Promise<A> {
-    const headers = { [FORWARDED_HEADER]: String(this.#options.brokerId) };
-    const response = await call(this.channelTo(broker), { ...limits, headers });
-    if (response.error !== undefined) throw fromWireError(response.error);
-    return response;
+  /** Runs this broker's own handler, without a connection. */
+  #callHere(method: DescMethod, request: Message, headers: CallContext['headers'], limits: CallLimits): Promise<unknown> {
+    const { environment, ownService } = this.#options;
+    const { handle } = must(ownService.unary.get(methodKey(method)), 'a broker knows every method', method.name);
+    const login = { principal: BROKER, byDelegationToken: false };
+    return withTimeout(environment, limits.timeoutMs, limits.signal, method.name, (signal) =>
+      handle(request as never, { listener: '', peer: '', headers, login, signal }),
+    );
   }
 
   /**
@@ -169,8 +151,7 @@ export class BrokerChannels implements OtherBrokers {
     return link;
   }
 
-  /** Returns the channel to a broker, for calls that are not forwarded ones. @throws BROKER_NOT_AVAILABLE. */
-  channelTo(broker: BrokerId): RpcChannel {
+  #channelTo(broker: BrokerId): RpcChannel {
     return this.#channelAt(broker, this.#options.addressOf(broker));
   }
 

@@ -1,11 +1,11 @@
 /** DescribeReplicas of the Admin service. */
+
 import { create } from '@bufbuild/protobuf';
 import { formatGroupName } from '../../base/group-name.ts';
 import { topicIdToBytes } from '../../base/ids.ts';
 import type { Configuration, Member } from '../../entry/types.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
 import {
-  DescribeReplicasResponseSchema,
   RaftConfigurationSchema,
   type RaftFollower,
   RaftFollowerSchema,
@@ -19,21 +19,17 @@ import {
 } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import type { Role } from '../../raft/core/types.ts';
 import type { FollowerDescription, Membership, ReplicaDescription } from '../../raft/types.ts';
-import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
 import type { BrokerContext } from '../operations/context.ts';
 import { type MissingReplica, type OwnReplica, OwnReplicas, type ReplicaSource } from '../operations/health/own-replicas.ts';
-import { callerOf, errorForClient } from './wire.ts';
+import { operationHandler } from './operation-handler.ts';
 
 export function describeReplicasHandler(broker: BrokerContext, host: ReplicaSource): [string, UnaryHandler] {
   const own = new OwnReplicas(broker, host);
-  return unaryHandler(Admin.method.describeReplicas, async (request, call) => {
-    try {
-      const { replicas, more } = own.page(callerOf(call), request);
-      const pendingDiskBytes = BigInt(host.pendingDiskBytes);
-      return create(DescribeReplicasResponseSchema, { pendingDiskBytes, replicas: replicas.map(replicaToWire), more });
-    } catch (error) {
-      return create(DescribeReplicasResponseSchema, { error: errorForClient(broker, call.listener, error) });
-    }
+  return operationHandler(broker, Admin.method.describeReplicas, (request, call) => {
+    const { replicas, more } = own.page(call.caller, request);
+    const pendingDiskBytes = BigInt(host.pendingDiskBytes);
+    return { pendingDiskBytes, replicas: replicas.map(replicaToWire), more };
   });
 }
 

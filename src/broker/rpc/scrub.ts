@@ -1,42 +1,38 @@
 /** The Admin RPC Scrub, which reports the progress of this broker's check of its stored data, and the corruption that it has found. */
+
 import { create } from '@bufbuild/protobuf';
 import { formatGroupName, METADATA_NAME } from '../../base/group-name.ts';
 import { decodeGroupKey, formatGroupKey, type GroupKey, METADATA_GROUP } from '../../base/ids.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
-import { ScrubFindingSchema, ScrubResponseSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
+import { ScrubFindingSchema } from '../../gen/flotilla/v1/raft_groups_pb.ts';
 import type { RaftHost } from '../../raft/types.ts';
-import { type UnaryHandler, unaryHandler } from '../../rpc/types.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
 import type { Scrubber } from '../maintenance/scrubber.ts';
 import type { BrokerContext } from '../operations/context.ts';
-import { callerOf, errorForClient } from './wire.ts';
+import { operationHandler } from './operation-handler.ts';
 
 export function scrubHandler(context: BrokerContext, scrubber: Scrubber, host: Pick<RaftHost, 'repairs'>): [string, UnaryHandler] {
-  return unaryHandler(Admin.method.scrub, async ({ now }, call) => {
-    try {
-      const caller = callerOf(call);
-      context.authorizer.require(caller, now ? 'start-scrub' : 'describe-health');
-      const isVisible = (group: GroupKey) =>
-        group === METADATA_GROUP || context.authorizer.allows(caller, 'describe-topic', decodeGroupKey(group));
-      if (now) scrubber.scrubNow();
-      const { pass, running, segments, segmentsDone, bytesDone, findings } = scrubber.status;
-      const { found, repaired } = host.repairs;
-      return create(ScrubResponseSchema, {
-        pass,
-        running,
-        segments,
-        segmentsDone,
-        bytesDone: BigInt(bytesDone),
-        findings: findings
-          .filter(({ group }) => isVisible(group))
-          .map(({ group, position, ...finding }) =>
-            create(ScrubFindingSchema, { ...finding, group: nameOf(context, group), position: BigInt(position) }),
-          ),
-        entriesDamaged: BigInt(found),
-        entriesRepaired: BigInt(repaired),
-      });
-    } catch (error) {
-      return create(ScrubResponseSchema, { error: errorForClient(context, call.listener, error) });
-    }
+  return operationHandler(context, Admin.method.scrub, ({ now }, { caller }) => {
+    context.authorizer.require(caller, now ? 'start-scrub' : 'describe-health');
+    const isVisible = (group: GroupKey) =>
+      group === METADATA_GROUP || context.authorizer.allows(caller, 'describe-topic', decodeGroupKey(group));
+    if (now) scrubber.scrubNow();
+    const { pass, running, segments, segmentsDone, bytesDone, findings } = scrubber.status;
+    const { found, repaired } = host.repairs;
+    return {
+      pass,
+      running,
+      segments,
+      segmentsDone,
+      bytesDone: BigInt(bytesDone),
+      findings: findings
+        .filter(({ group }) => isVisible(group))
+        .map(({ group, position, ...finding }) =>
+          create(ScrubFindingSchema, { ...finding, group: nameOf(context, group), position: BigInt(position) }),
+        ),
+      entriesDamaged: BigInt(found),
+      entriesRepaired: BigInt(repaired),
+    };
   });
 }
 

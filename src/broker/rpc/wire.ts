@@ -32,6 +32,11 @@ export function errorForClient(context: BrokerContext, listener: string, error: 
   return toWireError(failureOf(context, error), context.metadata.image, listener);
 }
 
+/** The field of a response that tells the caller where its change is in the metadata log. */
+export function decidedAt({ index }: { readonly index: number }): { metadataIndex: bigint } {
+  return { metadataIndex: BigInt(index) };
+}
+
 export function callerOf(context: CallContext): Caller {
   const { listener, headers, login } = context;
   return { principal: ANONYMOUS, ...login, host: hostOf(context), clientId: clientIdOf(headers[CLIENT_ID_HEADER] ?? ''), listener };

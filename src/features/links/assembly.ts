@@ -51,7 +51,7 @@ export function serveLinks(all: LinkComponents): ServedLinks {
     dynamic,
     openSource: mirrors.context.openSource,
     activeController: () => activeController(quorum),
-    ledMirrors: askForMirrors({ ...hosted, mirrors }),
+    ledMirrors: askForMirrors(hosted),
     describeLogs: async (name, limits) =>
       (await describeAtLeaders(hosted, { ...limits, forwarded: false }, { name, includeSegments: false })).partitions,
     offsetsTopic: membership.offsetsTopic,
@@ -63,13 +63,13 @@ export function serveLinks(all: LinkComponents): ServedLinks {
   });
   serveCuts(all);
   parts.add('links', supervisor);
-  supervisor.start();
-  mirrors.serve();
   dispatcher.addUnary(
     copyOffsetsHandler(hosted),
     awaitCutHandler(broker, supervisor),
     ...linkHandlers({ broker, hint: quorum.hint, supervisor, mirrors, others }),
   );
+  supervisor.start();
+  mirrors.serve();
   return {
     supervisor,
     source: { broker, queueAnswers, cutMaker: new LinkCutMaker(broker, others.callPeer) },
@@ -94,7 +94,7 @@ function serveVerification({ assemblyContext: { dispatcher, parts }, hosted, mir
     localOffsets: (request) => listLocalOffsets(coordinators, request),
   };
   dispatcher.addUnary(...verifyHandlers(broker, here));
-  return verifyPeerAt(broker, here, others);
+  return verifyPeerAt(broker, others);
 }
 
 function serveQueues({ assemblyContext: { dispatcher, parts }, hosted, quorum, mirrors }: LinkComponents): QueuePeerAt {
@@ -106,5 +106,5 @@ function serveQueues({ assemblyContext: { dispatcher, parts }, hosted, quorum, m
     register: (request) => registerQueues(coordinators, broker.metadata, request),
   };
   dispatcher.addUnary(...linkQueueHandlers(broker, here));
-  return queuePeerAt(broker, here, others);
+  return queuePeerAt(broker, others);
 }

@@ -1,6 +1,5 @@
 /** Assembles the queues of the partitions that this broker leads. */
 
-import { BROKER_CALLER } from '../../broker/access/caller.ts';
 import type { BrokerComponents } from '../../broker/assembly/components.ts';
 import type { AssemblyContext } from '../../broker/assembly/context.ts';
 import { queueSettings } from '../../broker/config/queue-settings.ts';
@@ -53,10 +52,6 @@ export function assembleQueues({ assemblyContext, hosted, quorum }: BrokerCompon
         return keptFrom(partition, config.queues.expiresUnfinished, awaitsQueue(metadata.image, partition, config.nodeId));
       },
       async queueTopics(brokerId, limits) {
-        if (brokerId === broker.config.nodeId) {
-          const { groups } = await shareGroups.list({ ...limits, caller: BROKER_CALLER, forwarded: false });
-          return groups.flatMap(({ topics }) => topics);
-        }
         const { groups } = await hosted.others.callPeer(brokerId, Queues.method.listQueues, {}, limits);
         return groups.flatMap(({ topics }) => topics.map(({ topic }) => topic));
       },

@@ -5,12 +5,11 @@ import { topicIdFromBytes, topicIdToBytes } from '../../base/ids.ts';
 import type { OffsetsTopic } from '../../broker/coordinators/groups/offsets-topic.ts';
 import { withCallTimeout } from '../../broker/operations/call.ts';
 import type { BrokerContext } from '../../broker/operations/context.ts';
-import { awaitMetadata } from '../../broker/operations/decisions.ts';
 import { operationHandler } from '../../broker/rpc/operation-handler.ts';
 import type { BrokerChannels } from '../../broker/rpc/other-brokers.ts';
 import { SchedulePeers, type ScheduleRecord, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
 import type { TickRecord } from '../../queue/schedules/changes.ts';
-import { METADATA_INDEX_HEADER, type UnaryHandler } from '../../rpc/types.ts';
+import type { UnaryHandler } from '../../rpc/types.ts';
 import type { ScheduleHost } from './host.ts';
 import { ScheduleOperations } from './operations/schedules.ts';
 import type { TicksContext } from './operations/ticks.ts';
@@ -45,16 +44,7 @@ export function scheduleHandlers(broker: BrokerContext, host: ScheduleHost, offs
       return { isAppended: await withCallTimeout(broker, call, 'taking ticks', ({ signal }) => takeTicks(broker, ticks, signal)) };
     }),
   );
-  return [...ofClients.map((handler) => afterOwnChanges(broker, handler)), ...ofBrokers];
-}
-
-/** Delays a handler until this broker's metadata includes the client's own changes, such as a new right or a raised feature level. */
-function afterOwnChanges(broker: BrokerContext, [key, handler]: [string, UnaryHandler]): [string, UnaryHandler] {
-  const handle: UnaryHandler['handle'] = async (request, context) => {
-    await awaitMetadata(broker, Number(context.headers[METADATA_INDEX_HEADER] ?? 0), context.signal);
-    return handler.handle(request, context);
-  };
-  return [key, { ...handler, handle }];
+  return [...ofClients, ...ofBrokers];
 }
 
 function recordFromWire(record: ScheduleRecord | undefined): TickRecord {

@@ -2,12 +2,12 @@
 import { abortable } from '../../../base/abort.ts';
 import type { BrokerId } from '../../../base/ids.ts';
 import type { Partition } from '../../../broker/partition/partition.ts';
+import type { CallPeer } from '../../../broker/rpc/call.ts';
 import { describeLostRange } from '../../../bucket/lost-ranges.ts';
 import type { LostRecords } from '../../../contracts/tiers.ts';
 import { BackupPeers } from '../../../gen/flotilla/v1/backup_pb.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { Tiers } from '../../tiers/tiers.ts';
-import type { CallPeer } from './context.ts';
 import { backupPartitionKey } from './format.ts';
 
 export interface AuditRequest {

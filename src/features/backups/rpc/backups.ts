@@ -8,13 +8,13 @@ import { RemoteStorageError } from '../../../base/object-store.ts';
 import { withCallTimeout } from '../../../broker/operations/call.ts';
 import type { BrokerContext } from '../../../broker/operations/context.ts';
 import type { ControllerContext } from '../../../broker/operations/decisions.ts';
+import type { CallPeer } from '../../../broker/rpc/call.ts';
 import { operationHandler } from '../../../broker/rpc/operation-handler.ts';
 import { formatLostRecords } from '../../../contracts/tiers.ts';
 import { BackupPeers, Backups as BackupService, CreateBackupResponseSchema } from '../../../gen/flotilla/v1/backup_pb.ts';
 import type { UnaryHandler } from '../../../rpc/types.ts';
 import type { Tiers } from '../../tiers/tiers.ts';
 import { type Backups, backupsAreOff, notController } from '../backup/backups.ts';
-import type { CallPeer } from '../backup/context.ts';
 import type { CutParticipant } from '../backup/participant.ts';
 import { auditAtLeaders, auditLedPartitions } from '../backup/requested-audits.ts';
 
@@ -71,8 +71,8 @@ export function backupPeerHandlers(
     operationHandler(broker, releaseCut, async (request) => participant.release(request)),
     operationHandler(broker, uploadCut, (request) => participant.upload(request)),
     operationHandler(broker, abandonCut, (request) => done(participant.abandon(request))),
-    operationHandler(broker, forwardBackup, async ({ timeoutMs, full }, call) => {
-      const made = await withCallTimeout(broker, { ...call, timeoutMs }, 'making a backup', ({ signal }) => backups.create(full, signal));
+    operationHandler(broker, forwardBackup, async ({ full }, call) => {
+      const made = await withCallTimeout(broker, call, 'making a backup', ({ signal }) => backups.create(full, signal));
       const stale = made.stale.map((each) => ({ ...each, sinceMs: BigInt(each.sinceMs) }));
       const { clusterId = '' } = broker.metadata.image;
       const { problemCount: lostCount, lost, unreadable } = made.verification;
@@ -88,7 +88,7 @@ export function backupPeerHandlers(
     }),
     operationHandler(broker, auditObjects, (request, call) => {
       damaged.addAll(request.damagedKeys);
-      return withCallTimeout(broker, { ...call, timeoutMs: request.timeoutMs }, 'auditing the objects', ({ signal }) =>
+      return withCallTimeout(broker, call, 'auditing the objects', ({ signal }) =>
         auditLedPartitions(tiers, broker.partitions.all(), request, signal),
       );
     }),

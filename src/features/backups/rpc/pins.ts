@@ -7,11 +7,11 @@ import type { BrokerId } from '../../../base/ids.ts';
 import { withCallTimeout } from '../../../broker/operations/call.ts';
 import type { BrokerContext } from '../../../broker/operations/context.ts';
 import type { ControllerContext } from '../../../broker/operations/decisions.ts';
+import type { CallPeer } from '../../../broker/rpc/call.ts';
 import { operationHandler } from '../../../broker/rpc/operation-handler.ts';
 import { BackupPeers, Backups as BackupService, PinBackupResponseSchema } from '../../../gen/flotilla/v1/backup_pb.ts';
 import type { UnaryHandler } from '../../../rpc/types.ts';
 import { type Backups, notController } from '../backup/backups.ts';
-import type { CallPeer } from '../backup/context.ts';
 import { checkPinnedBackup } from '../backup/pins.ts';
 
 /** Handles a client's call on any broker, by passing it on to the controller. */
@@ -32,8 +32,8 @@ export function pinBackupHandler({ broker, hint }: ControllerContext, callPeer: 
 
 /** Handles the forwarded call on the controller. The pin comes before the check, so that the backup cannot expire after it was checked. */
 export function forwardPinHandler(broker: BrokerContext, backups: Backups): [string, UnaryHandler] {
-  return operationHandler(broker, BackupPeers.method.forwardPin, ({ id, unpin, timeoutMs }, call) =>
-    withCallTimeout(broker, { ...call, timeoutMs }, 'changing the pin of a backup', async ({ signal }) => {
+  return operationHandler(broker, BackupPeers.method.forwardPin, ({ id, unpin }, call) =>
+    withCallTimeout(broker, call, 'changing the pin of a backup', async ({ signal }) => {
       const { clusterId, buckets } = must(broker.remote, 'a broker with backups has a store');
       const { timeMs, isChanged } = await backups.setPin(id, !unpin, signal);
       const found = unpin ? {} : await checkPinnedBackup({ clusterId, buckets, crc32c: broker.crc32c, signal }, id);

@@ -6,7 +6,7 @@ import { isInternal } from '../../../base/internal-topics.ts';
 import type { Call } from '../../../broker/operations/call.ts';
 import type { BrokerContext } from '../../../broker/operations/context.ts';
 import { isConfirmed } from '../../../broker/partition/leader-confirmation.ts';
-import type { BrokerChannels } from '../../../broker/rpc/other-brokers.ts';
+import type { CallPeer } from '../../../broker/rpc/call.ts';
 import { type CapturedLog, type GroupAtCut, LinkCutPeers } from '../../../gen/flotilla/v1/link_cut_pb.ts';
 import type { MetadataImage } from '../../../metadata/image.ts';
 import type { CutAnswer } from '../mirrors/source-call.ts';
@@ -30,9 +30,9 @@ interface CoordinatorCoverage {
 
 export class LinkCutMaker {
   readonly #broker: BrokerContext;
-  readonly #callPeer: BrokerChannels['callPeer'];
+  readonly #callPeer: CallPeer;
 
-  constructor(broker: BrokerContext, callPeer: BrokerChannels['callPeer']) {
+  constructor(broker: BrokerContext, callPeer: CallPeer) {
     this.#broker = broker;
     this.#callPeer = callPeer;
   }

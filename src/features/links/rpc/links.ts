@@ -74,9 +74,8 @@ export function linkHandlers(services: LinkServices): [string, UnaryHandler][] {
   ];
 }
 
-export function askForMirrors({ broker, mirrors, others }: Omit<LinkServices, 'supervisor' | 'hint'>): LinkContext['ledMirrors'] {
+export function askForMirrors({ broker, others }: Pick<LinkServices, 'broker' | 'others'>): LinkContext['ledMirrors'] {
   return async (brokerId, link, limits) => {
-    if (brokerId === broker.config.nodeId) return ledHere(mirrors, link);
     const request = { link, metadataIndex: BigInt(broker.metadata.image.index) };
     const { mirrors: led } = await others.callPeer(brokerId, LinkPeers.method.describeLedMirrors, request, limits);
     return led.flatMap(({ $typeName: _led, status: wire, ...facts }) => {
@@ -94,13 +93,11 @@ function ledHere(mirrors: MirrorHost, name: string): LeaderMirrorStatus[] {
   });
 }
 
-async function route({ broker, hint, supervisor, others }: LinkServices, of: LinkRequest, call: Call): Promise<LinkResponseInit> {
+async function route({ broker, hint, others }: LinkServices, of: LinkRequest, call: Call): Promise<LinkResponseInit> {
   broker.authorizer.require(call.caller, of.case === 'describe' ? 'describe-links' : 'change-links');
   const at = (hint()?.brokerId ?? broker.config.nodeId) as BrokerId;
   const response = await withLinkTimeout(broker, call, async (limits) => {
-    const decided = await (at === broker.config.nodeId
-      ? decide(supervisor, of, limits.signal)
-      : others.callPeer(at, LinkPeers.method.decideLink, { of }, limits));
+    const decided = await others.callPeer(at, LinkPeers.method.decideLink, { of }, limits);
     await broker.metadata.reached(Number(decided.metadataIndex), limits.signal);
     return decided;
   });

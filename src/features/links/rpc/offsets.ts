@@ -26,9 +26,7 @@ export function copyOffsetsHandler({ broker, coordinators }: OffsetCopyServices)
   });
 }
 
-export function offsetsSender({ broker, coordinators, others }: OffsetCopyServices): LinkContext['copyOffsets'] {
+export function offsetsSender({ broker, others }: OffsetCopyServices): LinkContext['copyOffsets'] {
   return (brokerId, request, limits) =>
-    brokerId === broker.config.nodeId
-      ? writeOffsets(broker, coordinators, request)
-      : others.callPeer(brokerId, LinkPeers.method.copyOffsets, { ...request, metadataIndex: BigInt(broker.metadata.image.index) }, limits);
+    others.callPeer(brokerId, LinkPeers.method.copyOffsets, { ...request, metadataIndex: BigInt(broker.metadata.image.index) }, limits);
 }

@@ -33,9 +33,8 @@ export function linkQueueHandlers(broker: BrokerContext, here: QueuePeer): [stri
   ];
 }
 
-export function queuePeerAt(broker: BrokerContext, here: QueuePeer, { callPeer }: BrokerChannels): QueuePeerAt {
+export function queuePeerAt(broker: BrokerContext, { callPeer }: BrokerChannels): QueuePeerAt {
   return (brokerId, limits) => {
-    if (brokerId === broker.config.nodeId) return here;
     const metadataIndex = BigInt(broker.metadata.image.index);
     return {
       follow: async (request) => (await callPeer(brokerId, followQueues, { ...request, metadataIndex }, limits)).partitions,

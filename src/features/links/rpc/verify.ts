@@ -43,9 +43,8 @@ export function verifyHandlers(broker: BrokerContext, here: VerifyPeer): [string
   ];
 }
 
-export function verifyPeerAt(broker: BrokerContext, here: VerifyPeer, others: BrokerChannels): LinkContext['verifyPeerAt'] {
+export function verifyPeerAt(broker: BrokerContext, others: BrokerChannels): LinkContext['verifyPeerAt'] {
   return (brokerId) => {
-    if (brokerId === broker.config.nodeId) return here;
     return {
       compare: async (request, signal) => {
         const fields = { ...request, metadataIndex: BigInt(broker.metadata.image.index) };

@@ -43,7 +43,6 @@ export interface ExtendContext {
 /** What a partition's leader needs to reach a queue's coordinator and its other partitions. */
 export interface UnattendedContext extends ExtendContext {
   readonly coordinators: GroupCoordinators;
-  readonly shareGroups: { relist(request: RelistRequest): Promise<void> };
   readonly others: ExtendContext['others'] & { relistQueue(broker: BrokerId, request: RelistRequest, limits: CallLimits): Promise<void> };
 }
 
@@ -118,10 +117,9 @@ export class UnattendedQueues {
 
   /** Has the coordinator list the queue. Resolves with false if a consumer group has taken the group's name since the queue expired. */
   async #relist(request: RelistRequest, signal: AbortSignal): Promise<boolean> {
-    const { broker, coordinators, shareGroups, others } = this.#context;
+    const { coordinators, others } = this.#context;
     const { brokerId } = coordinators.found(request.groupId, '');
-    const relist = (limits: CallLimits) =>
-      brokerId === broker.config.nodeId ? shareGroups.relist(request) : others.relistQueue(brokerId, request, limits);
+    const relist = (limits: CallLimits) => others.relistQueue(brokerId, request, limits);
     try {
       await this.#call(relist, signal);
       return true;

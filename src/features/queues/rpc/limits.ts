@@ -1,12 +1,10 @@
-/** The callers and the handlers of the gRPC methods that enforce the rate and concurrency limits of queues. */
-import { create } from '@bufbuild/protobuf';
+import type { BrokerId } from '../../../base/ids.ts';
 import { type Call, withCallTimeout } from '../../../broker/operations/call.ts';
 import type { BrokerContext } from '../../../broker/operations/context.ts';
+import type { CallPeer } from '../../../broker/rpc/call.ts';
 import { operationHandler } from '../../../broker/rpc/operation-handler.ts';
-import { fromWireError } from '../../../broker/rpc/wire.ts';
-import type { Error as WireError } from '../../../gen/flotilla/v1/common_pb.ts';
 import { QueuePeers, Queues } from '../../../gen/flotilla/v1/queue_pb.ts';
-import type { RpcChannel, UnaryHandler } from '../../../rpc/types.ts';
+import type { UnaryHandler } from '../../../rpc/types.ts';
 import type { LimitPeer } from '../limits/protocol.ts';
 import type { LimitOperations } from '../operations/limits.ts';
 
@@ -28,16 +26,11 @@ export function limitHandlers(broker: BrokerContext, limits: LimitOperations): [
   ];
 }
 
-export function remoteLimitPeer(channel: RpcChannel): LimitPeer {
-  const call = (signal: AbortSignal) => ({ signal, timeoutMs: TIMEOUT_MS });
+export function remoteLimitPeer(callPeer: CallPeer, broker: BrokerId): LimitPeer {
+  const limits = (signal: AbortSignal) => ({ signal, timeoutMs: TIMEOUT_MS });
   return {
-    takePermits: (request, signal) => channel.unary(takePermits, create(takePermits.input, request), call(signal)).then(throwIfFailed),
-    awaitTurns: (request, signal) => channel.unary(awaitTurns, create(awaitTurns.input, request), call(signal)).then(throwIfFailed),
-    countLocks: (request, signal) => channel.unary(countLocks, create(countLocks.input, request), call(signal)).then(throwIfFailed),
+    takePermits: (request, signal) => callPeer(broker, takePermits, request, limits(signal)),
+    awaitTurns: (request, signal) => callPeer(broker, awaitTurns, request, limits(signal)),
+    countLocks: (request, signal) => callPeer(broker, countLocks, request, limits(signal)),
   };
-}
-
-function throwIfFailed<Response extends { readonly error?: WireError | undefined }>(response: Response): Response {
-  if (response.error !== undefined) throw fromWireError(response.error);
-  return response;
 }

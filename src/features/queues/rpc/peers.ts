@@ -11,11 +11,10 @@ import { commandMethods, commandToWire, resultFromWire } from './wire.ts';
 
 type Peers = (CommandContext & DeadLetterContext & ExpiryContext & LimitContext)['others'];
 
-export function queuePeersOf(channels: BrokerChannels): Peers {
-  const { callPeer } = channels;
+export function queuePeersOf({ callPeer }: BrokerChannels): Peers {
   const { method } = QueuePeers;
   return {
-    limitPeer: (broker) => remoteLimitPeer(channels.channelTo(broker)),
+    limitPeer: (broker) => remoteLimitPeer(callPeer, broker),
     async queueCommand(broker, command, limits) {
       const { partitions } = await callPeer(broker, commandMethods[command.type], commandToWire(command), limits);
       return partitions.map(resultFromWire);

@@ -62,11 +62,7 @@ export async function surveyPartition(context: SurveyContext, call: Call, reques
   const group = { topicId: topic.topicId, partition: partition.partition, generation: request.generation };
   return withCallTimeout(broker, call, `surveying ${what}`, async (limits) => {
     const live = [...image.brokers.values()].filter(({ fenced }) => !fenced);
-    const answers = await Promise.all(
-      live.map(({ brokerId }) =>
-        brokerId === broker.config.nodeId ? surveyThisBroker(context, group) : context.surveyAt(brokerId, group, limits),
-      ),
-    );
+    const answers = await Promise.all(live.map(({ brokerId }) => context.surveyAt(brokerId, group, limits)));
     const bucketEndOffset = await findBucketEndOffset(context, topic, group.partition, limits.signal).catch((error: unknown) => {
       if (!(error instanceof RemoteStorageError)) throw error;
       if (request.force) return 0;

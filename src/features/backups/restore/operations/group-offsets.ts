@@ -15,12 +15,11 @@ const CONCURRENT_CALLS = 16;
  * offsets as soon as it is assigned the partitions.
  */
 export function carryAll(context: RestoreContext, request: Omit<CarryOffsetsRequest, 'partition'>, limits: CallLimits): Promise<void> {
-  const { metadata, config } = context.operations.broker;
+  const { metadata } = context.operations.broker;
   return concurrently(imageOfTopic(metadata.image, OFFSETS_TOPIC)?.partitions ?? [], CONCURRENT_CALLS, ({ partition, leader }) => {
     if (leader === undefined)
       throw new FlotillaError('COORDINATOR_NOT_AVAILABLE', `${OFFSETS_TOPIC}/${partition} has no leader. Try again.`);
-    const one = { ...request, partition };
-    return leader === config.nodeId ? carryOffsets(context, one, limits) : context.carryAt(leader, one, limits);
+    return context.carryAt(leader, { ...request, partition }, limits);
   });
 }
 
