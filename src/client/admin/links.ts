@@ -3,10 +3,20 @@
 import { create, type DescMethod, type MessageInitShape } from '@bufbuild/protobuf';
 import { must } from '../../base/assert.ts';
 import { FlotillaError } from '../../base/errors.ts';
-import type { DiscardReport } from '../../contracts/link-discard.ts';
+import type { DiscardPlan, DiscardReport } from '../../contracts/link-discard.ts';
 import type { VerifyReport } from '../../contracts/link-verification.ts';
 import type { LinkCheck, LinkDescription, RolledBackRange, SwitchReport } from '../../contracts/links.ts';
-import { type LinkResponse, Links, SwitchMode } from '../../gen/flotilla/v1/link_pb.ts';
+import {
+  DiscardPlanSchema,
+  LinkCheckSchema,
+  LinkDescriptionSchema,
+  type LinkResponse,
+  Links,
+  SwitchMode,
+  SwitchReportSchema,
+  VerifyReportSchema,
+} from '../../gen/flotilla/v1/link_pb.ts';
+import { plainOf } from '../../rpc/plain.ts';
 import { type CallOptions, callReads, fromWire, shareDeadline, withRetries } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { fetchMetadata } from '../cluster/each-broker.ts';
@@ -14,7 +24,6 @@ import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { callback, flag, integer, listOf, nonEmptyText, type OptionReaders, topicName } from '../options/values.ts';
 import { names, readCall, settings } from './input.ts';
 import { type DiscardOptions, type DiscardSteps, discardLink, discardReads } from './link-discard.ts';
-import { checkFromWire, discardPlanFromWire, linkFromWire, reportFromWire, verificationFromWire } from './link-wire.ts';
 import { listRolledBack } from './rolled-back.ts';
 
 /** The default timeout of a call that reads the source cluster. */
@@ -104,7 +113,7 @@ export class LinkAdmin {
   async check(name: string, configs?: LinkConfigs, options?: CallOptions): Promise<LinkCheck> {
     const request = { name: nonEmptyText(name, 'name'), configs: settings(configs ?? {}, 'configs') };
     const { check } = await this.#callSource(Links.method.checkLink, request, this.#read('check', options));
-    return checkFromWire(must(check, 'a check has its result'));
+    return plainOf<LinkCheck>(LinkCheckSchema, must(check, 'a check has its result'));
   }
 
   /**
@@ -114,7 +123,7 @@ export class LinkAdmin {
   async create(name: string, configs: LinkConfigs, options?: CallOptions): Promise<LinkCheck> {
     const request = { name: nonEmptyText(name, 'name'), configs: settings(configs, 'configs') };
     const { check } = await this.#callSource(Links.method.createLink, request, this.#read('create', options));
-    return checkFromWire(must(check, 'a check has its result'));
+    return plainOf<LinkCheck>(LinkCheckSchema, must(check, 'a check has its result'));
   }
 
   /**
@@ -148,20 +157,22 @@ export class LinkAdmin {
     const send: DiscardSteps['send'] = async (validateOnly, topics) => {
       const request = { ...choices, validateOnly, expected: topics && { topics: [...topics] } };
       const { discarded } = await this.#callSource(Links.method.discardLink, request, left());
-      return discardPlanFromWire(must(discarded, 'a discard has its plan'));
+      return plainOf<DiscardPlan>(DiscardPlanSchema, must(discarded, 'a discard has its plan'));
     };
     return discardLink({ ...this.#readers, send, left }, options);
   }
 
   /** Describes all links, sorted by name. It works even if their source clusters cannot be reached. */
   async list(options?: CallOptions): Promise<LinkDescription[]> {
-    return (await this.#call(Links.method.describeLinks, {}, this.#read('list', options))).links.map(linkFromWire);
+    return (await this.#call(Links.method.describeLinks, {}, this.#read('list', options))).links.map((link) =>
+      plainOf<LinkDescription>(LinkDescriptionSchema, link),
+    );
   }
 
   /** Describes a link, with the lag of each partition. It works even if the source cluster cannot be reached. */
   async describe(name: string, options?: CallOptions): Promise<LinkDescription> {
     const { links } = await this.#call(Links.method.describeLinks, { name: nonEmptyText(name, 'name') }, this.#read('describe', options));
-    return linkFromWire(must(links[0], 'the link is described'));
+    return plainOf<LinkDescription>(LinkDescriptionSchema, must(links[0], 'the link is described'));
   }
 
   /**
@@ -180,7 +191,7 @@ export class LinkAdmin {
     for (let leftMs = timeoutMs; leftMs > 0; leftMs = deadlineMs - environment.monotonicMs()) {
       const limits = { signal, timeoutMs: Math.min(SOURCE_TIMEOUT_MS, leftMs) };
       const { verification } = await this.#callSource(Links.method.verifyLink, { ...request, cursor }, limits);
-      const report = verificationFromWire(must(verification, 'a verification has its report'));
+      const report = plainOf<VerifyReport>(VerifyReportSchema, must(verification, 'a verification has its report'));
       if (report.cursor === undefined) return report;
       onProgress?.(report);
       cursor = report.cursor;
@@ -249,7 +260,7 @@ export class LinkAdmin {
         const isLate = error instanceof FlotillaError && error.code === 'REQUEST_TIMED_OUT' && environment.monotonicMs() >= deadlineMs;
         throw isLate ? late(error) : error;
       });
-      const report = reportFromWire(must(response.report, 'a switch has its report'));
+      const report = plainOf<SwitchReport>(SwitchReportSchema, must(response.report, 'a switch has its report'));
       if (report.isDone || validateOnly) return report;
       onProgress?.(report);
       if (environment.monotonicMs() >= deadlineMs) throw late();

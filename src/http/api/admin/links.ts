@@ -3,8 +3,18 @@ import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
 import type { LinkAdmin, SwitchReport, VerifyReport } from '../../../client/index.ts';
 import { discardedTopicKinds } from '../../../contracts/link-discard.ts';
-import { verifiedPartitionStates, verifyOutcomes } from '../../../contracts/link-verification.ts';
-import { mirrorPartitionStates } from '../../../contracts/links.ts';
+import { type VerifiedPartition, verifiedPartitionStates, verifyOutcomes } from '../../../contracts/link-verification.ts';
+import {
+  type LinkCheck,
+  type LinkCutDescription,
+  type LinkDescription,
+  type LinkFinding,
+  type MirrorPartition,
+  type MirrorTopic,
+  mirrorPartitionStates,
+} from '../../../contracts/links.ts';
+import * as Wire from '../../../gen/flotilla/v1/link_pb.ts';
+import { VerifiedPartitionSchema } from '../../../gen/flotilla/v1/link_verify_pb.ts';
 import { type ApiRequest, Content, endpoint } from '../endpoint.ts';
 import { readJson } from '../input.ts';
 import * as s from './shapes.ts';
@@ -15,62 +25,48 @@ const WITH_SECRETS = 'The settings may hold secrets, so send them over TLS.';
 
 const state = v.picklist(mirrorPartitionStates);
 const findings = v.array(
-  v.object({
+  s.ofMessage<LinkFinding>(Wire.LinkFindingSchema, {
     severity: v.picklist(['error', 'warning', 'info']),
-    kind: s.noted(v.string(), 'A fixed word for programs, such as `two-replicas`.'),
-    message: v.string(),
-    subjects: s.noted(s.strings, 'The first 100 names that it concerns.'),
-    count: s.noted(v.number(), 'The number of all subjects.'),
+    kind: 'A fixed word for programs, such as `two-replicas`.',
+    subjects: 'The first 100 names that it concerns.',
+    count: 'The number of all subjects.',
   }),
 );
-const mirrorPartition = v.object({
-  partition: v.number(),
+const mirrorPartition = s.ofMessage<MirrorPartition>(Wire.MirrorPartitionSchema, {
   state,
-  endOffset: s.noted(v.number(), '-1 if it is unavailable.'),
-  sourceEndOffset: s.noted(s.maybeNumber, "The source's end when it last answered."),
-  lagRecords: s.maybeNumber,
-  lagMs: s.noted(s.maybeNumber, 'Records that the source took in this many last milliseconds may be missing.'),
-  skipped: s.noted(v.number(), 'The offsets that the source deleted before they were copied.'),
-  problem: s.noted(s.maybeString, 'Why it does not copy.'),
-  doubt: s.noted(s.maybeString, 'Why it may differ from its source although it copies.'),
-  isCheckingDoubt: s.noted(v.optional(v.boolean()), 'Whether the link is comparing it with its source, to settle the doubt.'),
-  switchOffset: s.noted(s.maybeNumber, 'Where it was promoted, or from where it has diverged.'),
-  stableOffset: s.noted(s.maybeNumber, 'The same, or the first offset of the oldest transaction that was open there.'),
-  transactions: s.noted(s.numbers, 'The producer ids of up to 100 open transactions, or of those that its promotion aborted.'),
+  endOffset: '-1 if it is unavailable.',
+  sourceEndOffset: "The source's end when it last answered.",
+  lagMs: 'Records that the source took in this many last milliseconds may be missing.',
+  skipped: 'The offsets that the source deleted before they were copied.',
+  problem: 'Why it does not copy.',
+  doubt: 'Why it may differ from its source although it copies.',
+  isCheckingDoubt: 'Whether the link is comparing it with its source, to settle the doubt.',
+  switchOffset: 'Where it was promoted, or from where it has diverged.',
+  stableOffset: 'The same, or the first offset of the oldest transaction that was open there.',
+  transactions: 'The producer ids of up to 100 open transactions, or of those that its promotion aborted.',
 });
 const topics = v.array(
-  v.object({
-    name: v.string(),
-    topicId: v.string(),
-    sourceName: v.string(),
+  s.ofMessage<MirrorTopic>(Wire.MirrorTopicSchema, {
     state: s.noted(state, 'That of its worst partition.'),
-    promotedAtMs: s.noted(s.maybeNumber, 'Not set while it is a mirror.'),
+    promotedAtMs: 'Not set while it is a mirror.',
     partitions: v.array(mirrorPartition),
   }),
 );
-const linkCut = v.object({
-  takenAtMs: s.noted(v.number(), 'When the source was last known to have this state.'),
-  isExact: s.noted(v.boolean(), 'False for a source that makes no cuts, such as Apache Kafka.'),
-  leftOut: s.noted(s.strings, 'Up to 100 mirrors that the cut does not cover.'),
+const linkCut = s.ofMessage<LinkCutDescription>(Wire.LinkCutDescriptionSchema, {
+  takenAtMs: 'When the source was last known to have this state.',
+  isExact: 'False for a source that makes no cuts, such as Apache Kafka.',
+  leftOut: 'Up to 100 mirrors that the cut does not cover.',
 });
-const linkDescription = v.object({
-  name: v.string(),
-  id: s.noted(s.maybeString, 'Tells it apart from other links that have had its name. Not set if an earlier release created it.'),
+const linkDescription = s.ofMessage<LinkDescription>(Wire.LinkDescriptionSchema, {
+  id: 'Tells it apart from other links that have had its name. Not set if an earlier release created it.',
   state: s.noted(v.picklist(['active', 'paused', 'switched']), '`switched`: the whole link was promoted.'),
-  sourceClusterId: v.string(),
-  configs: s.noted(s.settings, 'The keys that were set. A secret reads `[hidden]`.'),
+  configs: 'The keys that were set. A secret reads `[hidden]`.',
   findings,
   topics,
   cut: s.noted(v.optional(linkCut), 'The consistent cut to which a failover would return.'),
 });
 const linkList = v.object({ links: v.array(linkDescription) });
-const linkCheck = v.object({
-  sourceClusterId: v.string(),
-  isSourceFlotilla: v.boolean(),
-  topics: v.number(),
-  partitions: v.number(),
-  findings,
-});
+const linkCheck = s.ofMessage<LinkCheck>(Wire.LinkCheckSchema, { findings });
 
 /** Reads the JSON body, but replaces validation errors with an example. The usual ones quote the bad value, which may be a secret. */
 async function readSecretly<Shape extends v.GenericSchema>({ exchange }: ApiRequest<unknown>, shape: Shape, example: string) {
@@ -139,7 +135,7 @@ function switchEndpoint(verb: keyof Pick<LinkAdmin, 'promote' | 'failover' | 're
     description: 'It waits for the partitions for a few seconds. Send it again until `isDone` is true.',
     input,
     body: { promote: promoteBody, failover: failoverBody, reverse: switchBody }[verb],
-    response: v.object({ isDone: v.boolean(), topics, findings }),
+    response: s.ofMessage<SwitchReport>(Wire.SwitchReportSchema, { topics, findings }),
     otherStatuses: { 202: 'It is not done yet.' },
     handle: async ({ client, input, body, signal }) => {
       const waiting = new AbortController();
@@ -151,19 +147,14 @@ function switchEndpoint(verb: keyof Pick<LinkAdmin, 'promote' | 'failover' | 're
   });
 }
 
-const verifiedPartition = v.object({
-  topic: v.string(),
-  partition: v.number(),
+const verifiedPartition = s.ofMessage<VerifiedPartition>(VerifiedPartitionSchema, {
   state: v.picklist(verifiedPartitionStates),
-  fromOffset: s.noted(v.number(), "The later of the two logs' starts."),
-  toOffset: s.noted(v.number(), "The source's end when the verification began, or the offset of the promotion."),
-  position: s.noted(v.number(), 'The offset that the comparison has reached.'),
-  records: s.noted(v.number(), 'The records that were compared and agree.'),
-  difference: s.noted(
-    v.optional(v.object({ offset: v.number(), source: v.string(), mirror: v.string() })),
-    'The first difference, and what each side has there.',
-  ),
-  problem: s.noted(s.maybeString, 'Why it could not be compared, or why it waits.'),
+  fromOffset: "The later of the two logs' starts.",
+  toOffset: "The source's end when the verification began, or the offset of the promotion.",
+  position: 'The offset that the comparison has reached.',
+  records: 'The records that were compared and agree.',
+  difference: 'The first difference, and what each side has there.',
+  problem: 'Why it could not be compared, or why it waits.',
 });
 
 const verifyEndpoint = endpoint({
@@ -179,14 +170,14 @@ const verifyEndpoint = endpoint({
     quick: s.noted(v.optional(v.boolean()), 'Compares only samples of the records.'),
     cursor: s.noted(v.optional(v.string()), 'That of the previous answer.'),
   }),
-  response: v.object({
+  response: s.ofMessage<VerifyReport>(Wire.VerifyReportSchema, {
     outcome: s.noted(v.picklist(verifyOutcomes), 'Only `equal` and `sampled` are a success.'),
     partitions: v.array(verifiedPartition),
-    settings: s.noted(s.maybeNumber, 'The topics whose settings were compared.'),
-    groupOffsets: s.noted(s.maybeNumber, 'The committed offsets that were compared.'),
-    acls: s.noted(s.maybeNumber, 'The ACLs that were compared.'),
+    settings: 'The topics whose settings were compared.',
+    groupOffsets: 'The committed offsets that were compared.',
+    acls: 'The ACLs that were compared.',
     findings,
-    cursor: s.noted(s.maybeString, 'Set until the verification is finished.'),
+    cursor: 'Set until the verification is finished.',
   }),
   otherStatuses: { 202: 'It is not done yet.' },
   handle: async ({ client, input, body, signal }) => {

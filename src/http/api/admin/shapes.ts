@@ -1,4 +1,5 @@
 /** The valibot schemas ("shapes") that several admin endpoints share. */
+import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf';
 import * as v from 'valibot';
 import { FlotillaError } from '../../../base/errors.ts';
 import { type NormalizedOffsetSpec, normalizeOffsetSpec } from '../../../client/index.ts';
@@ -32,6 +33,31 @@ export const topicId = noted(maybeString, 'Refuses a topic that was created agai
 
 export const settings = v.record(v.string(), v.string());
 export const givenSettings = v.record(v.string(), v.pipe(v.union([v.string(), v.number(), v.boolean()]), v.transform(String)));
+
+/**
+ * The shape of the plain object that the SDK makes of a message (rpc/plain.ts). `details` gives a field a note, or a narrower shape.
+ * A field that it leaves out is described by its type alone.
+ */
+export function ofMessage<Plain>(schema: DescMessage, details: { readonly [Key in keyof Plain]?: string | v.GenericSchema } = {}) {
+  const entries = schema.fields.map((field) => {
+    const detail = details[field.localName as keyof Plain];
+    return [field.localName, typeof detail === 'string' ? noted(ofField(field), detail) : (detail ?? ofField(field))];
+  });
+  return v.object(Object.fromEntries(entries)) as v.GenericSchema as v.GenericSchema<Plain>;
+}
+
+function ofField(field: DescField): v.GenericSchema {
+  const item = ofItem(field);
+  if (field.fieldKind === 'list') return v.array(item);
+  if (field.fieldKind === 'map') return v.record(v.string(), item);
+  return field.fieldKind === 'message' || field.proto.proto3Optional ? v.optional(item) : item;
+}
+
+function ofItem({ message, scalar }: DescField): v.GenericSchema {
+  if (message !== undefined) return ofMessage(message);
+  if (scalar === ScalarType.STRING) return v.string();
+  return scalar === ScalarType.BOOL ? v.boolean() : v.number();
+}
 
 /** The reason why one part of a response is missing. */
 export const failure = v.object({ code: v.string(), message: v.string(), retriable: v.boolean() });
