@@ -10,6 +10,10 @@ import { linkKeys } from '../src/broker/config/links.ts';
 import { noEffectTopicKeys } from '../src/broker/config/no-effect-topic-keys.ts';
 import { topicKeys, topicOnlyKeys } from '../src/broker/config/topic-keys.ts';
 import type { ConfigKey } from '../src/broker/config/value.ts';
+import type { FindingKind } from '../src/contracts/finding-kinds.ts';
+import { flawKinds, healthKinds } from '../src/contracts/health-kinds.ts';
+import { linkKinds } from '../src/contracts/link-health.ts';
+import { storeKinds } from '../src/contracts/store-kinds.ts';
 import { metrics } from '../src/features/metrics.ts';
 import { processMetrics } from '../src/http/metrics.ts';
 import { apis } from '../src/kafka/apis.ts';
@@ -59,6 +63,9 @@ export function parts(): readonly Part[] {
     { page: 'docs/reference/kafka-apis.md', name: 'differences in answers', text: differenceTable() },
     { page: 'docs/reference/kafka-apis.md', name: "differences in Java's methods", text: methodTable() },
     { page: 'docs/reference/kafka-settings.md', name: "Kafka's other settings", text: kafkaTable() },
+    { page: 'docs/reference/health.md', name: 'kinds', text: findingTable({ ...healthKinds, ...flawKinds }) },
+    { page: 'docs/reference/health.md', name: 'kinds of the store', text: findingTable(storeKinds) },
+    { page: 'docs/reference/link-operations.md', name: 'kinds', text: findingTable(linkKinds) },
     { page: 'docs/reference/metrics.md', name: 'metrics', text: metricsTable() },
     { page: 'docs/reference/actions.md', name: 'actions', text: actionTable() },
     { page: 'docs/testing-your-code.md', name: 'loyalty.ts', text: source('examples/testing/loyalty.ts') },
@@ -183,6 +190,15 @@ function idleTopicTable(): string {
     ['topic key', 'default', 'allowed', 'meaning in Kafka', 'why it has no effect'],
     noEffectTopicKeys.map((row) => [`\`${row.key}\``, defaultOf(row), allowedOf(row), row.doc, row.noEffect]),
   );
+}
+
+function findingTable(kinds: Readonly<Record<string, FindingKind>>): string {
+  const rows = ['unavailable', 'degraded', 'notice'].flatMap((severity) =>
+    Object.entries(kinds)
+      .filter(([, row]) => row.severity === severity)
+      .map(([kind, { meaning }], at) => [at === 0 ? `\`${severity}\`` : '', `\`${kind}\``, meaning]),
+  );
+  return table(['severity', 'kind', 'meaning'], rows);
 }
 
 function metricsTable(): string {

@@ -89,3 +89,7 @@ export function listFew(items: readonly string[], shown = 5): string {
   const rest = items.length - shown;
   return rest > 0 ? `${items.slice(0, shown).join(', ')} and ${rest} more` : items.join(', ');
 }
+
+export function isOrAre(count: number): string {
+  return count === 1 ? 'is' : 'are';
+}

@@ -88,12 +88,6 @@ export function parseBackupObject(key: string): { readonly id: string; readonly 
   return id === undefined ? undefined : { id, kind: kind as 'backup' | BackupMarker };
 }
 
-/** Returns the time in the key of a backup's root object, in milliseconds since the epoch. Returns undefined for any other key. */
-export function parseBackupTime(key: string): number | undefined {
-  const time = BACKUP.exec(key)?.[1];
-  return time === undefined ? undefined : Number(time);
-}
-
 /** Returns the backup's id from the key of its root object. Returns undefined for any other key. */
 export function parseBackupId(key: string): string | undefined {
   return BACKUP.test(key) ? key.slice(key.lastIndexOf('/') + 1, key.lastIndexOf('.')) : undefined;

@@ -15,6 +15,7 @@ export type {
   DiskUsage,
   SpaceNeed,
 } from '../contracts/balancer-status.ts';
+export type { Severity } from '../contracts/finding-kinds.ts';
 export type {
   Component,
   ComponentFinding,
@@ -192,7 +193,7 @@ export type { SubscribeOptions } from './group/subscribe-options.ts';
 export type { OwnedPartition, Subscription } from './group/subscription.ts';
 export type { TaskMember, TaskPlacement, TaskPlacer } from './group/task-assignor.ts';
 export type { TaskGroup, TaskGroupOptions, TaskRunner } from './group/task-group.ts';
-export type { HealthFinding, Severity } from './health/findings.ts';
+export type { HealthFinding } from './health/findings.ts';
 export type { ClusterHealth, HealthStatus } from './health/health.ts';
 export { escapeKey, type HotKey, keyText, type PartitionLoad } from './health/partition-load.ts';
 export type { PartitionCounts, PartitionStatus } from './health/partitions.ts';

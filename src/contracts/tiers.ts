@@ -101,22 +101,6 @@ export function formatLostRecords({ topic, partition, startOffset, endOffset, re
  */
 export const RESTORABLE_KIND = 'restorable';
 
-export const STORE_FINDING_KINDS = [
-  'store-missing',
-  'store-unusable',
-  'objects-lost',
-  'not-compacted',
-  'uploads-failing',
-  'uploads-behind',
-  'backup-incomplete',
-  'backup-late',
-  'backup-failing',
-  'backup-stale',
-] as const;
-
-/** The kind of a problem with tiered storage or backups in a health report. */
-export type StoreFindingKind = (typeof STORE_FINDING_KINDS)[number];
-
 /** Adds the bytes up, and takes the longest delay. */
 export function sumOfTiers(parts: Iterable<TierSizes>): TierSizes {
   const sum = { localBytes: 0, remoteBytes: 0, pendingBytes: 0, behindMs: 0 };

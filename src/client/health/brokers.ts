@@ -2,9 +2,9 @@
 
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { byMachine, domainsOf, sharedDomainCount } from '../../base/failure-domains.ts';
-import { many } from '../../base/format-value.ts';
+import { isOrAre, many } from '../../base/format-value.ts';
 import { UnreachableBrokerError } from '../cluster/reachability.ts';
-import { finding, type HealthFinding, isOrAre, Tally } from './findings.ts';
+import { finding, type HealthFinding, MAX_NAMED, Tally, withSeverity } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 /** A disk counts as filling up when its free space is less than this multiple of the watermark, below which the broker rejects records. */
@@ -43,7 +43,7 @@ function controllerFindings({ reports, report }: HealthView): HealthFinding[] {
   if (count > 0 && count % 2 === 0) {
     const message = `${count} controllers tolerate no more failures than ${count - 1} would.`;
     const remedy = 'Use an odd number. Run `flotilla controller add ID` or `flotilla controller remove ID`.';
-    findings.push({ kind: 'controllers-even', severity: 'notice', message, remedy, count, named: controllers.map(String) });
+    findings.push(...finding('controllers-even', { count, named: controllers.map(String) }, message, remedy));
   }
   const { length: brokers } = report.brokers;
   const machines = byMachine(report.brokers);
@@ -52,13 +52,13 @@ function controllerFindings({ reports, report }: HealthView): HealthFinding[] {
     const message = `Broker ${controllers[0]} is the only controller for ${brokers} brokers. Without it the metadata cannot change, and its disk has the only copy.`;
     const others = machines.flatMap((on) => (on.some(({ brokerId }) => brokerId === controllers[0]) ? [] : on.slice(0, 1))).slice(0, 2);
     const remedy = `Add controllers with \`flotilla controller add ${others.map(({ brokerId }) => brokerId).join(' ')}\`.`;
-    findings.push({ kind: 'controllers-few', severity: 'notice', message, remedy, count: 1, named: controllers.map(String) });
+    findings.push(...finding('controllers-few', { count: 1, named: controllers.map(String) }, message, remedy));
   }
   const survivor = reported.find(({ quorumRecoveredOn }) => quorumRecoveredOn !== undefined)?.quorumRecoveredOn;
   if (survivor !== undefined) {
     const message = `The metadata quorum lost its majority and was recovered from broker ${survivor}. Metadata that only the other controllers had is lost.`;
     const remedy = 'Check that topics and settings are correct. Then add controllers with `flotilla controller add ID ID`.';
-    findings.push({ kind: 'quorum-recovered', severity: 'notice', message, remedy, count: 1, named: [String(survivor)] });
+    findings.push(...finding('quorum-recovered', { count: 1, named: [String(survivor)] }, message, remedy));
   }
   return findings;
 }
@@ -83,10 +83,9 @@ function unresponsiveFindings(view: HealthView): HealthFinding[] {
       ? 'Make it reachable from here, or start it if it has stopped.'
       : 'Make them reachable from here, or start them if they have stopped.';
   return [
-    ...finding('broker-down', 'degraded', down, subject(down, 'is down.', 'are down.'), `${start}${rebuildAdvice(view, down.count)}`),
+    ...finding('broker-down', down, subject(down, 'is down.', 'are down.'), `${start}${rebuildAdvice(view, down.count)}`),
     ...finding(
       'broker-unreachable',
-      'degraded',
       unreachable,
       `${subject(unreachable, 'does', 'do')} not answer: ${reasons[0]}`,
       `The controller still considers ${unreachable.count === 1 ? 'it' : 'them'} alive. ${advice}`,
@@ -107,7 +106,7 @@ function wrongAddressFindings({ report }: HealthView): HealthFinding[] {
   if (first === undefined) return [];
   const others = tally.named.slice(1).join(', ');
   const message = others === '' ? first.what : `${first.what} The same is true of broker ${others}.`;
-  return finding('broker-unreachable', 'degraded', tally, message, first.remedy);
+  return finding('broker-unreachable', tally, message, first.remedy);
 }
 
 /** Returns a sentence on whether other brokers can take over the replicas of those that are down, or '' if there are no such replicas. */
@@ -138,7 +137,14 @@ function brokerStateFindings(view: HealthView): HealthFinding[] {
       const left = `It still has ${many(view.leaders.get(brokerId) ?? 0, 'leadership')} and ${many(view.replicas.get(brokerId) ?? 0, 'replica')}.`;
       const undo = `To make it active again, run \`flotilla broker undrain ${brokerId}\`.`;
       const message = `Broker ${brokerId} is ${state}. ${left}`;
-      leaving.push({ kind: `broker-${state}`, severity: 'notice', message, remedy: undo, count: 1, named: [String(brokerId)] });
+      leaving.push(
+        ...finding(
+          state === 'draining' ? 'broker-draining' : 'broker-decommissioning',
+          { count: 1, named: [String(brokerId)] },
+          message,
+          undo,
+        ),
+      );
     } else if (reason.length > 0) {
       notReady.add(() => String(brokerId));
       reasons.push(...reason);
@@ -151,7 +157,7 @@ function brokerStateFindings(view: HealthView): HealthFinding[] {
   const message = `${subject(notReady, 'is', 'are')} not ready: ${reported}.`;
   const remedy =
     'Give a starting broker time to open its replicas. If it stays unregistered or without leaders, it cannot reach the other brokers: check the network, and look for peer.tls-failed and broker.refused in its log, and for connection.over-limit in theirs.';
-  return [...finding('broker-not-ready', 'degraded', notReady, message, remedy), ...leaving];
+  return [...finding('broker-not-ready', notReady, message, remedy), ...leaving];
 }
 
 function diskFindings({ reports }: HealthView): HealthFinding[] {
@@ -162,20 +168,14 @@ function diskFindings({ reports }: HealthView): HealthFinding[] {
     if (disk.room !== 'ample') full.add(() => String(brokerId));
     else if (disk.freeBytes < FILLING_FACTOR * disk.watermarkBytes) filling.add(() => String(brokerId));
   }
-  // If every disk is full, no broker can take over the leaderships.
-  const severity = full.count === reports.size ? 'unavailable' : 'degraded';
+  const message = `${subject(full, 'is', 'are')} out of disk space and ${full.count === 1 ? 'rejects' : 'reject'} records.`;
   const remedy = 'Free disk space, shorten retention, or move replicas to other brokers. Writes then resume automatically.';
+  const ofFull = finding('disk-full', full, message, remedy);
   return [
-    ...finding(
-      'disk-full',
-      severity,
-      full,
-      `${subject(full, 'is', 'are')} out of disk space and ${full.count === 1 ? 'rejects' : 'reject'} records.`,
-      remedy,
-    ),
+    // If every disk is full, no broker can take over the leaderships.
+    ...(full.count === reports.size ? withSeverity('unavailable', ofFull) : ofFull),
     ...finding(
       'disk-filling',
-      'notice',
       filling,
       `${subject(filling, 'is', 'are')} low on disk space.`,
       'Free disk space before records are rejected.',
@@ -205,13 +205,9 @@ function overloadFindings({ reports }: HealthView): HealthFinding[] {
   }
   return [...tallies].flatMap(([limit, tally]) => {
     const { cause, remedy } = limitTexts[limit] ?? { cause: `of the limit "${limit}"`, remedy: 'Reduce the load, or add brokers.' };
-    return finding(
-      `limited-by-${limit}`,
-      'notice',
-      tally,
-      `${subject(tally, 'is', 'are')} holding clients back, because ${cause}.`,
-      remedy,
-    );
+    const message = `${subject(tally, 'is', 'are')} holding clients back, because ${cause}.`;
+    // A newer broker may name a limit that this release lacks. All limits have the same severity.
+    return finding('limited-by-loop', tally, message, remedy).map((each) => ({ ...each, kind: `limited-by-${limit}` }));
   });
 }
 
@@ -225,7 +221,7 @@ function clockFindings({ reports }: HealthView): HealthFinding[] {
     if (agree * 2 < reported.length) wrong.add(() => String(brokerId));
   }
   const message = `${subject(wrong, 'has a clock that disagrees', 'have clocks that disagree')} with the others. Records may be rejected or get wrong timestamps.`;
-  return finding('clock-wrong', 'degraded', wrong, message, 'Correct the clock, and keep it synchronized with NTP.');
+  return finding('clock-wrong', wrong, message, 'Correct the clock, and keep it synchronized with NTP.');
 }
 
 /**
@@ -256,13 +252,7 @@ function unevenFindings(view: HealthView, ids: readonly number[]): HealthFinding
     if (Math.abs(held - mean) > Math.max(UNEVEN_MIN, mean * UNEVEN_SHARE)) uneven.add(() => `broker ${brokerId} (${held})`);
   });
   const message = `Replicas are spread unevenly. An even spread would be ${mean.toFixed(0)} per broker.`;
-  return finding(
-    'replicas-uneven',
-    'notice',
-    uneven,
-    message,
-    'Run `flotilla cluster balance --dry-run` to see which replicas would move.',
-  );
+  return finding('replicas-uneven', uneven, message, 'Run `flotilla cluster balance --dry-run` to see which replicas would move.');
 }
 
 function versionFindings(view: HealthView): HealthFinding[] {
@@ -272,21 +262,15 @@ function versionFindings(view: HealthView): HealthFinding[] {
   if (releases.size > 1) {
     const named = reports.map(([brokerId, { release }]) => `broker ${brokerId}: ${release}`);
     const message = `The brokers run ${releases.size} different releases.`;
-    findings.push({
-      kind: 'releases-differ',
-      severity: 'notice',
-      message,
-      remedy: 'Upgrade the brokers that run an older release.',
-      count: releases.size,
-      named: named.slice(0, 10),
-    });
+    const affected = { count: releases.size, named: named.slice(0, MAX_NAMED) };
+    findings.push(...finding('releases-differ', affected, message, 'Upgrade the brokers that run an older release.'));
   }
   const { featureLevel } = view;
   const least = Math.min(...reports.map(([, { features }]) => features.max));
   if (featureLevel !== undefined && least > featureLevel && reports.length === view.report.brokers.length) {
     const message = `The cluster is at feature level ${featureLevel}, but all brokers support level ${least}.`;
     const remedy = 'Run `flotilla feature upgrade` to finalize it. After that you cannot go back to the older release.';
-    findings.push({ kind: 'feature-level', severity: 'notice', message, remedy, count: 1, named: [] });
+    findings.push(...finding('feature-level', { count: 1, named: [] }, message, remedy));
   }
   return findings;
 }
@@ -297,5 +281,5 @@ function scrubFindings({ reports }: HealthView): HealthFinding[] {
     if (scrub?.running) running.add(() => `broker ${brokerId}: ${scrub.segmentsDone} of ${scrub.segments} segments`);
   }
   const message = `${many(running.count, 'broker')} ${isOrAre(running.count)} scanning for corrupt data.`;
-  return finding('scrubbing', 'notice', running, message, 'No action is needed. Run `flotilla log scrub` to see the results.');
+  return finding('scrubbing', running, message, 'No action is needed. Run `flotilla log scrub` to see the results.');
 }

@@ -1,7 +1,7 @@
 /** Findings about listeners whose clients have used up a connection limit, or nearly so. */
 import { type ConnectionHolder, type ConnectionUsage, isNearlyFull, OPEN_FILES_LIMIT } from '../../base/connection-usage.ts';
-import { many, quoted } from '../../base/format-value.ts';
-import { finding, type HealthFinding, isOrAre, Tally } from './findings.ts';
+import { isOrAre, many, quoted } from '../../base/format-value.ts';
+import { finding, type HealthFinding, Tally } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 /** How much of one connection limit is in use on one broker's listener. */
@@ -23,8 +23,8 @@ export function connectionFindings({ reports }: HealthView): HealthFinding[] {
   const fullMessage = `${many(full.length, 'connection limit')} ${isOrAre(full.length)} reached, so new clients can be refused. Brokers, probes and administrators can still connect.`;
   const fillingMessage = `${many(filling.length, 'connection limit')} ${isOrAre(filling.length)} at least 80% used. Clients beyond a limit are refused.`;
   return [
-    ...finding('listener-full', 'degraded', tallyOf(full), fullMessage, remedyFor(full)),
-    ...finding('listener-filling', 'notice', tallyOf(filling), fillingMessage, remedyFor(filling)),
+    ...finding('listener-full', tallyOf(full), fullMessage, remedyFor(full)),
+    ...finding('listener-filling', tallyOf(filling), fillingMessage, remedyFor(filling)),
   ];
 }
 

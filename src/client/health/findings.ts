@@ -1,7 +1,8 @@
 /** The findings of a health assessment (health.ts). */
 
-/** How serious a finding is. A notice does not affect the cluster's status. */
-export type Severity = 'notice' | 'degraded' | 'unavailable';
+import { printable } from '../../base/format-value.ts';
+import type { ReportedKind, Severity } from '../../contracts/finding-kinds.ts';
+import { type HealthKind, healthKinds } from '../../contracts/health-kinds.ts';
 
 /** One problem that a health check found in the cluster, with advice on fixing it. */
 export interface HealthFinding {
@@ -32,11 +33,24 @@ export class Tally {
   }
 }
 
-/** Returns one finding, or none if the tally is empty. */
-export function finding(kind: string, severity: Severity, tally: Tally, message: string, remedy: string): HealthFinding[] {
-  return tally.count === 0 ? [] : [{ kind, severity, message, remedy, count: tally.count, named: tally.named }];
+/** How many items a finding is about, and the names of the first. */
+type Affected = Pick<HealthFinding, 'count' | 'named'>;
+
+/** Returns one finding with its kind's severity, or none if nothing is affected. */
+export function finding(kind: HealthKind, { count, named }: Affected, message: string, remedy: string): HealthFinding[] {
+  return count === 0 ? [] : [{ kind, severity: healthKinds[kind].severity, message, remedy, count, named }];
 }
 
-export function isOrAre(count: number): string {
-  return count === 1 ? 'is' : 'are';
+/** Gives findings another severity than their kinds usually have. */
+export function withSeverity(severity: Severity, findings: readonly HealthFinding[]): HealthFinding[] {
+  return findings.map((each) => ({ ...each, severity }));
+}
+
+/** Merges what the brokers have reported of one kind into one finding, or none if they have reported nothing. */
+export function mergedFinding<Facts>(kind: string, row: ReportedKind<Facts>, reported: readonly Affected[], facts: Facts): HealthFinding[] {
+  if (reported.length === 0) return [];
+  const count = reported.reduce((sum, each) => sum + each.count, 0);
+  const named = reported.flatMap((each) => each.named).slice(0, MAX_NAMED);
+  const { severity = row.severity, message, remedy } = row.describe(count, facts);
+  return [{ kind, severity, message, remedy, count, named: named.map(printable) }];
 }

@@ -4,12 +4,13 @@
  */
 import { quotedCommand } from '../../base/command-line.ts';
 import { byMachine } from '../../base/failure-domains.ts';
-import { many } from '../../base/format-value.ts';
+import { isOrAre, many } from '../../base/format-value.ts';
+import type { Severity } from '../../contracts/finding-kinds.ts';
 import type { StoreHealth } from '../../contracts/tiers.ts';
 import { balancerFindings } from './balancer.ts';
 import { brokerFindings } from './brokers.ts';
 import { connectionFindings } from './connections.ts';
-import { type HealthFinding, isOrAre, MAX_NAMED, type Severity, Tally } from './findings.ts';
+import { finding, type HealthFinding, MAX_NAMED, Tally } from './findings.ts';
 import { flawFindings } from './flaws.ts';
 import { linkFindings } from './links.ts';
 import { loadFindings } from './load.ts';
@@ -87,19 +88,13 @@ function conditionFindings(view: HealthView): HealthFinding[] {
   for (const status of conditions) {
     const tally = tallies.get(status);
     if (status === 'healthy' || tally === undefined || tally.count === 0) continue;
-    const { severity, describe } = conditionTexts[status];
-    const remedy = remedyFor(status, view);
-    const { count, named } = tally;
+    const message = `${many(tally.count, 'partition')} ${conditionTexts[status].describe(tally.count)}`;
     // The status `unknown` is reported under its old kind `untold`, because users' alerts match on the kind.
-    const kind = status === 'unknown' ? 'untold' : status;
-    findings.push({ kind, severity, message: `${many(count, 'partition')} ${describe(count)}`, remedy, count, named });
+    findings.push(...finding(status === 'unknown' ? 'untold' : status, tally, message, remedyFor(status, view)));
   }
-  const { count, named } = notPreferred;
-  if (count > 0) {
-    const message = `${many(count, 'partition')} ${isOrAre(count)} not led by the preferred broker.`;
-    const remedy = 'The controller moves leadership back automatically, a few seconds after the preferred broker has started.';
-    findings.push({ kind: 'leaders-not-preferred', severity: 'notice', message, remedy, count, named });
-  }
+  const message = `${many(notPreferred.count, 'partition')} ${isOrAre(notPreferred.count)} not led by the preferred broker.`;
+  const remedy = 'The controller moves leadership back automatically, a few seconds after the preferred broker has started.';
+  findings.push(...finding('leaders-not-preferred', notPreferred, message, remedy));
   return findings;
 }
 
@@ -126,14 +121,14 @@ function unwritableFindings({ unwritable, dataBrokers }: HealthView): HealthFind
   const [topic, { replicas, minInsync }] = first;
   const tally = new Tally();
   for (const [name, needs] of unwritable) tally.add(() => `${name} (${many(needs.replicas, 'replica')} of ${needs.minInsync})`);
-  const { count, named } = tally;
+  const { count } = tally;
   const message = `${many(count, 'topic')} cannot accept records, because min.insync.replicas is higher than ${count === 1 ? 'its' : 'their'} number of replicas.`;
   const lower = quotedCommand`flotilla config set topic/${topic} min.insync.replicas=${replicas}`;
   const remedy =
     byMachine(dataBrokers).length < minInsync
       ? `Run ${lower}.`
       : `Run ${quotedCommand`flotilla topic alter ${topic} --replicas=${minInsync}`}, or ${lower}.`;
-  return [{ kind: 'unwritable', severity: 'unavailable', message, remedy, count, named }];
+  return finding('unwritable', tally, message, remedy);
 }
 
 function troubleFindings({ reports }: HealthView): HealthFinding[] {
@@ -143,29 +138,19 @@ function troubleFindings({ reports }: HealthView): HealthFinding[] {
     for (const { group, kind, detail } of troubles) tallyOf(kind).add(() => `${group} on broker ${brokerId}: ${detail}`);
     for (const { kind, count } of unlistedTroubles) tallyOf(kind).count += count;
   }
-  return [...tallies].map(([kind, { count, named }]) => {
+  return [...tallies].flatMap(([kind, tally]) => {
     const { describe, remedy } = troubleTexts[kind];
-    const message = `${many(count, 'replica')} ${describe(count)}`;
-    return { kind: `replica-${kind}`, severity: 'degraded', message, remedy, count, named };
+    return finding(`replica-${kind}`, tally, `${many(tally.count, 'replica')} ${describe(tally.count)}`, remedy);
   });
 }
 
 function moveFindings({ report: { moves } }: HealthView): HealthFinding[] {
-  if (moves.length === 0) return [];
   const named = moves
     .slice(0, MAX_NAMED)
     .map(({ topic, partition, replicas, target }) => `${topic}/${partition} (${replicas.join(',')} to ${target.join(',')})`);
   const message = `The replicas of ${many(moves.length, 'partition')} are being moved.`;
-  return [
-    {
-      kind: 'moving',
-      severity: 'notice',
-      message,
-      remedy: 'No action is needed. Run `flotilla balancer status` to see why they move.',
-      count: moves.length,
-      named,
-    },
-  ];
+  const remedy = 'No action is needed. Run `flotilla balancer status` to see why they move.';
+  return finding('moving', { count: moves.length, named }, message, remedy);
 }
 
 /** Reports partitions that were recovered with data loss. It does so while the topic exists, so that users can explain missing records. */
@@ -181,44 +166,35 @@ function lossFindings({ report: { topics } }: HealthView): HealthFinding[] {
       tally.add(() => `${name}/${partition} (${lost}, ${new Date(Number(atMs)).toISOString()})`);
     }
   }
-  const { count, named } = tally;
-  if (count === 0) return [];
+  const { count } = tally;
   const message = `${many(count, 'partition')} ${count === 1 ? 'was' : 'were'} recovered without a majority of the replicas. Records that only the other replicas had are lost.`;
   const remedy = 'No action is needed. Run `flotilla topic describe TOPIC` for details.';
-  return [{ kind: 'recovered-with-loss', severity: 'notice', message, remedy, count, named }];
+  return finding('recovered-with-loss', tally, message, remedy);
 }
 
 const conditionTexts: Readonly<
-  Record<
-    Exclude<PartitionStatus, 'healthy'>,
-    { readonly severity: Severity; readonly describe: (count: number) => string; readonly remedy: string }
-  >
+  Record<Exclude<PartitionStatus, 'healthy'>, { readonly describe: (count: number) => string; readonly remedy: string }>
 > = {
   offline: {
-    severity: 'unavailable',
     describe: (count) => `${isOrAre(count)} offline, because no majority of the replicas is available.`,
     remedy:
       'Start the missing brokers. A partition elects a leader once a majority of its replicas is back. If the brokers or their disks are permanently lost, use `flotilla partition recover`, with `--empty` if no replica is left.',
   },
   leaderless: {
-    severity: 'unavailable',
     describe: (count) => `${count > 1 ? 'have' : 'has'} no leader, but enough replicas to elect one.`,
     remedy:
       'An election takes a second or two. If this persists, run `flotilla raft describe TOPIC/PARTITION` to see what each replica is waiting for.',
   },
   refusing: {
-    severity: 'unavailable',
     describe: (count) =>
       `${count > 1 ? 'reject' : 'rejects'} records, because fewer replicas are in sync than min.insync.replicas requires.`,
     remedy: "Start the missing brokers, or lower the topic's min.insync.replicas.",
   },
   unknown: {
-    severity: 'degraded',
     describe: (count) => `${isOrAre(count)} led by a broker that did not answer, so nothing more is known.`,
     remedy: 'If that broker is down, a new leader is elected within seconds. Otherwise, make it reachable from here.',
   },
   'under-replicated': {
-    severity: 'degraded',
     describe: (count) => `${isOrAre(count)} under-replicated. A replica is down or too far behind its leader.`,
     remedy: 'Start the brokers that are down. A replica on a running broker catches up on its own.',
   },

@@ -1,7 +1,7 @@
 /** Findings about load: partitions that receive far more of their topic's traffic than the others. */
 
-import { many, percent } from '../../base/format-value.ts';
-import { type HealthFinding, isOrAre, Tally } from './findings.ts';
+import { isOrAre, many, percent } from '../../base/format-value.ts';
+import { finding, type HealthFinding, Tally } from './findings.ts';
 import { type HotKey, keyText, type PartitionLoad } from './partition-load.ts';
 import type { KnownTopic, TopicLoad } from './reports.ts';
 import type { HealthView } from './view.ts';
@@ -28,7 +28,7 @@ export function loadFindings({ report, reports }: HealthView): HealthFinding[] {
   if (hot.count === 0) return [];
   const message = `${many(hot.count, 'partition')} ${isOrAre(hot.count)} hot. ${hot.count === 1 ? 'It receives' : 'They receive'} far more traffic than the other partitions of the topic.`;
   const remedy = [...(keyed < hot.count ? [SPREAD] : []), ...(keyed > 0 ? [DIVIDE] : [])].join(' ');
-  return [{ kind: 'hot-partition', severity: 'notice', message, remedy, count: hot.count, named: hot.named }];
+  return finding('hot-partition', hot, message, remedy);
 }
 
 const SPREAD =

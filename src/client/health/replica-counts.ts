@@ -21,14 +21,12 @@ export function replicaCountFindings({ report, reports, dataBrokers, unwritable 
   return [
     ...finding(
       'two-replicas',
-      'notice',
       pairs,
       `${have(pairs.count)} two replicas. Unlike in Kafka, such a partition stops when either of its brokers does, because it needs a majority.`,
       `${machine} \`flotilla topic alter TOPIC --replicas 3\`.`,
     ),
     ...finding(
       'fewer-replicas-than-min-insync',
-      'notice',
       short,
       `${have(short.count)} fewer replicas than min.insync.replicas, so records are acknowledged with fewer copies than it asks for.`,
       'Add replicas with `flotilla topic alter TOPIC --replicas N`, or lower min.insync.replicas for the topic.',

@@ -1,7 +1,7 @@
 /** Findings about security: listeners that are open to other machines, and certificates that need renewing. */
 
-import { many } from '../../base/format-value.ts';
-import { finding, type HealthFinding, isOrAre, Tally } from './findings.ts';
+import { isOrAre, many } from '../../base/format-value.ts';
+import { finding, type HealthFinding, Tally } from './findings.ts';
 import type { CertificateReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
@@ -25,7 +25,6 @@ function exposedFindings({ reports }: HealthView): HealthFinding[] {
   const message = `${many(tally.count, 'listener')} ${isOrAre(tally.count)} open to other machines without both TLS and a login.`;
   return finding(
     'listener-exposed',
-    'notice',
     tally,
     message,
     'Make sure that the network is trusted, or secure the cluster with `flotilla security init`.',
@@ -54,15 +53,14 @@ function certificateFindings({ reports }: HealthView): HealthFinding[] {
   const refused = `${many(expired.count, 'certificate')} expired. Clients and brokers refuse new connections.`;
   const unloaded = `${many(stale.count, 'changed certificate file')} could not be loaded, or would be rejected. The brokers keep using the previous certificates, but a restart would fail or cut them off.`;
   return [
-    ...finding('certificate-expired', 'degraded', expired, refused, renew),
+    ...finding('certificate-expired', expired, refused, renew),
     ...finding(
       'certificate-not-loaded',
-      'degraded',
       stale,
       unloaded,
       'Correct the files, or put the previous ones back. Do not restart these brokers until then.',
     ),
-    ...finding('certificate-expiring', 'notice', expiring, `${many(expiring.count, 'certificate')} will expire within 21 days.`, renew),
+    ...finding('certificate-expiring', expiring, `${many(expiring.count, 'certificate')} will expire within 21 days.`, renew),
   ];
 }
 

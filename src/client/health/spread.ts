@@ -58,7 +58,7 @@ function partitionFindings({ report, balancer }: HealthView, locations: Location
   const remedy = isAutomatic
     ? `The balancer moves them to other ${level}s. Run \`flotilla balancer status\` to see its progress.`
     : `Run \`flotilla cluster balance\` to move them to other ${level}s.`;
-  return finding(kinds[level].replicas, 'degraded', tally, message, remedy);
+  return finding(kinds[level].replicas, tally, message, remedy);
 }
 
 function quorumFindings({ metadata }: HealthView, locations: Locations): HealthFinding[] {
@@ -75,16 +75,9 @@ function quorumFindings({ metadata }: HealthView, locations: Locations): HealthF
   const added = after.filter((brokerId) => !before.includes(brokerId)).join(' ');
   const removed = before.filter((brokerId) => !after.includes(brokerId)).join(' ');
   const named = locations.brokersOf(before).filter((broker) => broker[level] === first.from[level]);
-  return [
-    {
-      kind: kinds[level].controllers,
-      severity: 'degraded',
-      message: `The metadata quorum would lose its majority without ${level} ${first.from.names[level]}, which has ${named.length} of ${before.length} controllers.`,
-      remedy: `Run \`flotilla controller add ${added} --wait\`, then \`flotilla controller remove ${removed}\`.`,
-      count: named.length,
-      named: named.map(({ brokerId }) => String(brokerId)),
-    },
-  ];
+  const message = `The metadata quorum would lose its majority without ${level} ${first.from.names[level]}, which has ${named.length} of ${before.length} controllers.`;
+  const remedy = `Run \`flotilla controller add ${added} --wait\`, then \`flotilla controller remove ${removed}\`.`;
+  return finding(kinds[level].controllers, { count: named.length, named: named.map(({ brokerId }) => String(brokerId)) }, message, remedy);
 }
 
 /** Some brokers, grouped by their machine or by their rack. */

@@ -2,17 +2,10 @@
 
 import { byteSize } from '../../base/byte-size.ts';
 import { commandLine } from '../../base/command-line.ts';
-import { many, printable } from '../../base/format-value.ts';
-import {
-  mergeOldStores,
-  RESTORABLE_KIND,
-  STORE_FINDING_KINDS,
-  type StoreFindingKind,
-  type StoreHealth,
-  type StoreReport,
-  sumOfTiers,
-} from '../../contracts/tiers.ts';
-import { type HealthFinding, MAX_NAMED } from './findings.ts';
+import { printable } from '../../base/format-value.ts';
+import { STORE_FINDING_KINDS, type StoreFindingKind, storeKinds } from '../../contracts/store-kinds.ts';
+import { mergeOldStores, RESTORABLE_KIND, type StoreHealth, type StoreReport, sumOfTiers } from '../../contracts/tiers.ts';
+import { type HealthFinding, mergedFinding } from './findings.ts';
 import type { HealthView } from './view.ts';
 
 /** Sums up the brokers' reports on the object store. Returns undefined if no broker has or needs a store. */
@@ -32,13 +25,9 @@ export function storeHealth({ reports }: HealthView): StoreHealth | undefined {
 }
 
 export function storeFindings(view: HealthView): HealthFinding[] {
-  return STORE_FINDING_KINDS.flatMap((kind) => {
-    const problems = problemsOf(view, kind);
-    if (problems.length === 0) return [];
-    const count = problems.reduce((sum, problem) => sum + problem.count, 0);
-    const named = problems.flatMap((problem) => problem.named).slice(0, MAX_NAMED);
-    return { kind, ...texts[kind](count, view), count, named: named.map(printable) };
-  });
+  const isBackupLate = problemsOf(view, 'backup-late').length > 0;
+  const facts = { backlog: backlogText(view), isBacklogLarge: isBacklogLarge(view), isBackupLate };
+  return STORE_FINDING_KINDS.flatMap((kind) => mergedFinding(kind, storeKinds[kind], problemsOf(view, kind), facts));
 }
 
 /** Returns the advice for offline partitions if a backup has some that have no replica left. Otherwise returns undefined. */
@@ -75,68 +64,6 @@ function idleController({ reports, controllerId = 0 }: HealthView): StoreReport[
   const cause = `backups are off on broker ${controllerId}, the controller: set flotilla.backup.interval.ms there too`;
   return isAsked ? [{ kind: 'backup-late', count: 1, named: [cause] }] : [];
 }
-
-/** Returns the severity and the texts of one kind of finding, given the number of affected items. */
-type DescribeFinding = (count: number, view: HealthView) => Pick<HealthFinding, 'severity' | 'message' | 'remedy'>;
-
-const texts: Readonly<Record<StoreFindingKind, DescribeFinding>> = {
-  'store-missing': (count) => ({
-    severity: 'degraded',
-    message: `${many(count, 'broker')} without a store can neither upload records nor read those in the store.`,
-    remedy: 'Set the same flotilla.remote.storage.url on all brokers and controllers, and restart those that lack it.',
-  }),
-  'store-unusable': (count) => ({
-    severity: 'degraded',
-    message: `The store fails or is not shared, according to ${many(count, 'broker')}.`,
-    remedy: 'Fix the named cause. The brokers keep trying, and records stay on the disks meanwhile.',
-  }),
-  'objects-lost': (count) => ({
-    severity: 'degraded',
-    message: `${many(count, 'replica')} found objects in the store missing, damaged or without their key. Readers stop at those records.`,
-    remedy:
-      "Put the objects back, from the bucket's older versions or from a copy, or add their key. If they are gone for good, run `flotilla backup accept-loss`.",
-  }),
-  'not-compacted': (count) => ({
-    severity: 'degraded',
-    message: `Compaction does not reach the oldest records of ${many(count, 'partition')}, because they are only in the store.`,
-    remedy: 'Copy the records to a new compacted topic, or set cleanup.policy=delete again.',
-  }),
-  'uploads-failing': (count, view) => ({
-    severity: 'degraded',
-    message: `Uploads, deletions or audits in the store fail for ${many(count, 'partition')}. ${backlogText(view)}`,
-    remedy: 'Fix the named cause before the disks fill. The brokers keep trying, and producers can still write meanwhile.',
-  }),
-  // This is a notice until the backlog threatens a disk, because a newly tiered topic may take days to upload.
-  'uploads-behind': (count, view) => ({
-    severity: isBacklogLarge(view) ? 'degraded' : 'notice',
-    message: `The uploads of ${many(count, 'partition')} are behind. ${backlogText(view)}`,
-    remedy:
-      'Unless the backlog shrinks, raise remote.log.manager.copier.thread.pool.size or remote.log.manager.copy.max.bytes.per.second, and check the link to the store.',
-  }),
-  'backup-incomplete': () => ({
-    severity: 'degraded',
-    message: 'The backup is not whole: objects that it needs are missing, damaged or without their key.',
-    remedy:
-      'The brokers upload again what their disks have. Put the other objects back and run `flotilla backup create`, or give their records up with `flotilla backup accept-loss`.',
-  }),
-  'backup-late': () => ({
-    severity: 'degraded',
-    message: 'The cluster has no backup as recent as flotilla.backup.interval.ms asks for.',
-    remedy:
-      'Fix any named cause and the other findings first. Otherwise a backup takes longer than its interval: raise that, or speed up the uploads.',
-  }),
-  // This is a notice until backups are also late, because a single attempt may fail whenever a leader changes.
-  'backup-failing': (_, view) => ({
-    severity: problemsOf(view, 'backup-late').length > 0 ? 'degraded' : 'notice',
-    message: 'The last attempt to make or verify a backup, or to delete old ones, has failed.',
-    remedy: 'The controller tries again. If this stays, fix the named cause.',
-  }),
-  'backup-stale': (count) => ({
-    severity: 'degraded',
-    message: `The newest backup has an older state, or nothing, of ${many(count, 'partition')}.`,
-    remedy: 'Fix the named cause, which is usually a missing leader. The next backup then has them.',
-  }),
-};
 
 function backlogText(view: HealthView): string {
   const pending = `${byteSize(storeHealth(view)?.pendingBytes ?? 0)} are not uploaded yet`;

@@ -1,11 +1,12 @@
 /** Findings about long-running transactions: which readers they block, and how to end them. */
 
 import { quotedCommand } from '../../base/command-line.ts';
-import { many, printable } from '../../base/format-value.ts';
+import { isOrAre, many, printable } from '../../base/format-value.ts';
 import { formatGroupName } from '../../base/group-name.ts';
 import { TRANSACTIONS_TOPIC } from '../../base/internal-topics.ts';
+import type { HealthKind } from '../../contracts/health-kinds.ts';
 import type { TransactionDescription } from '../admin/transactions.ts';
-import { type HealthFinding, isOrAre, MAX_NAMED, type Severity } from './findings.ts';
+import { finding, type HealthFinding, MAX_NAMED } from './findings.ts';
 import type { HeldPartitionReport } from './reports.ts';
 import type { HealthView } from './view.ts';
 
@@ -40,20 +41,17 @@ export function transactionFindings(view: HealthView): HealthFinding[] {
   const stuck = judged.filter(({ isStuck }) => isStuck);
   const open = judged.filter(({ isStuck }) => !isStuck);
   const long = `${open.length === 1 ? 'has' : 'have'} been open for ${span(LONG_TRANSACTION_MS)} or more`;
-  return [
-    ...findingOf('transaction-stuck', 'degraded', stuck, `${isOrAre(stuck.length)} stuck`),
-    ...findingOf('transaction-open', 'notice', open, long),
-  ];
+  return [...findingOf('transaction-stuck', stuck, `${isOrAre(stuck.length)} stuck`), ...findingOf('transaction-open', open, long)];
 }
 
 /** Builds one finding for these transactions, with the advice for the oldest. */
-function findingOf(kind: string, severity: Severity, transactions: readonly DiagnosedTransaction[], what: string): HealthFinding[] {
+function findingOf(kind: HealthKind, transactions: readonly DiagnosedTransaction[], what: string): HealthFinding[] {
   const [oldest] = transactions;
   if (oldest === undefined) return [];
   const { length: count } = transactions;
   const message = `${many(count, 'transaction')} ${what}. Consumers with read_committed are waiting for ${count === 1 ? 'it' : 'them'}.`;
   const remedy = count === 1 ? oldest.remedy : `The oldest is ${nameOf(oldest)}. ${oldest.remedy}`;
-  return [{ kind, severity, message, remedy, count, named: transactions.slice(0, MAX_NAMED).map(summaryOf) }];
+  return finding(kind, { count, named: transactions.slice(0, MAX_NAMED).map(summaryOf) }, message, remedy);
 }
 
 /**

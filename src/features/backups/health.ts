@@ -8,12 +8,12 @@ import type { BrokerContext } from '../../broker/operations/context.ts';
 import type { Partition } from '../../broker/partition/partition.ts';
 import { clusterUrl } from '../../bucket/folder-kinds.ts';
 import { describeLostRange } from '../../bucket/lost-ranges.ts';
+import type { StoreFindingKind } from '../../contracts/store-kinds.ts';
 import {
   formatLostRecords,
   mergeOldStores,
   type OldStoreUse,
   RESTORABLE_KIND,
-  type StoreFindingKind,
   type StoreReport,
   sumOfTiers,
 } from '../../contracts/tiers.ts';

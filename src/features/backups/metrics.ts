@@ -3,7 +3,8 @@
 import type { Metric } from '../../broker/metrics/metric.ts';
 import type { Sample } from '../../broker/metrics/sample.ts';
 import type { RemoteStorage } from '../../broker/operations/remote-storage.ts';
-import { STORE_FINDING_KINDS, type StoreReport, sumOfTiers, type TierSizes } from '../../contracts/tiers.ts';
+import { STORE_FINDING_KINDS } from '../../contracts/store-kinds.ts';
+import { type StoreReport, sumOfTiers, type TierSizes } from '../../contracts/tiers.ts';
 import { tiersOf } from '../tiers/sizes.ts';
 import { type StoreView, storeReport } from './health.ts';
 

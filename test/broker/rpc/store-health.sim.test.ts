@@ -1,7 +1,7 @@
 /** What health, metrics and a topic's description say about the store, with three production brokers in simulation. */
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { fetchPartitionSizes } from '../../../src/admin/layout.ts';
-import { STORE_FINDING_KINDS, type StoreFindingKind } from '../../../src/contracts/tiers.ts';
+import { STORE_FINDING_KINDS, type StoreFindingKind } from '../../../src/contracts/store-kinds.ts';
 import { metrics } from '../../../src/features/metrics.ts';
 import type { SimObjectStore } from '../../../src/testing/world/object-store.ts';
 import { SimWorld, type Topic } from '../sim-world.ts';

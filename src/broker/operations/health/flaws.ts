@@ -1,6 +1,7 @@
 /** What health reports about topics: damaged or unprotected internal topics, and settings without effect. */
 import { many } from '../../../base/format-value.ts';
 import { SCHEMAS_TOPIC } from '../../../base/internal-topics.ts';
+import type { flawKinds } from '../../../contracts/health-kinds.ts';
 import type { TopicImage } from '../../../metadata/image.ts';
 import type { Caller } from '../../access/caller.ts';
 import { isUnprotected, needsText, type ProtectedTopic, protectedTopics, unmetNeeds } from '../../config/protected-topics.ts';
@@ -10,14 +11,7 @@ import { rackProblems } from './leader-racks.ts';
 
 /** A problem with an internal topic or a setting, as health reports it. */
 export interface Flaw {
-  readonly kind:
-    | 'internal-topic-damaged'
-    | 'internal-topic-unprotected'
-    | 'schemas-lost'
-    | 'dead-letters-without-owner'
-    | 'leader-racks-unmet'
-    | 'leaders-outside-racks'
-    | 'client-metrics-dropped';
+  readonly kind: keyof typeof flawKinds;
   readonly detail: string;
 }
 
