@@ -6,9 +6,14 @@
  * read. The same key with `part: "translation"` maps to `{ runs, topicId }`; see translation.ts.
  */
 import { ConnectorError, type KafkaFetch, type Schema, type SourceBatch, type SourceContext, type SourceRecord } from 'flotilla/connect';
-import { readBatchEpochs } from './batch-epochs.ts';
 import type { Config } from './settings.ts';
 import { type OffsetRun, OffsetTranslation } from './translation.ts';
+
+/** Positions in a batch's header, which begins with the base offset. The length counts the bytes from the epoch on. */
+const LENGTH_AT = 8;
+const EPOCH_AT = 12;
+const LAST_DELTA_AT = 23;
+const HEADER_BYTES = 61;
 
 const BYTES: Schema = { type: 'bytes', optional: true };
 /**
@@ -201,4 +206,17 @@ export class PartitionCopy {
  */
 function copiedName(header: string): string {
   return header === 'flotilla-job-id' ? 'flotilla-original-job-id' : header;
+}
+
+/**
+ * Reads the leader epochs from the headers of record batches. `decodeKafkaFetch` does not return them.
+ *
+ * Returns the epoch of the leader that wrote each batch, by the offset after the batch.
+ */
+function readBatchEpochs(bytes: Uint8Array): Map<number, number> {
+  const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+  const epochs = new Map<number, number>();
+  for (let at = 0; at + HEADER_BYTES <= bytes.length; at += Math.max(HEADER_BYTES, EPOCH_AT + view.getInt32(at + LENGTH_AT)))
+    epochs.set(Number(view.getBigInt64(at)) + view.getInt32(at + LAST_DELTA_AT) + 1, view.getInt32(at + EPOCH_AT));
+  return epochs;
 }

@@ -2,15 +2,21 @@
  * A broker's /metrics in Prometheus' text format: its own metrics (src/broker/metrics/metrics.ts), some process metrics from
  * prom-client, and what Kafka's clients have pushed.
  */
+
+import { setImmediate } from 'node:timers/promises';
 import { collectDefaultMetrics, type Metric as PromMetric, Registry } from 'prom-client';
 import { must } from '../base/assert.ts';
 import { LATENCY_BOUNDS_MS, type LatencyHistogram } from '../base/latency-histogram.ts';
 import type { Broker } from '../broker/broker.ts';
 import type { Metric, Sample } from '../broker/metrics/metrics.ts';
 import type { Observation } from '../broker/metrics/observation.ts';
+import type { ClientSeries } from '../broker/telemetry/client-metrics.ts';
+import type { Series } from '../broker/telemetry/series.ts';
 import { metrics } from '../features/metrics.ts';
 import type { HttpReply } from '../http-server/routes.ts';
-import { clientSeriesText } from './client-series.ts';
+
+/** How many series to write before yielding to the event loop, which prom-client could not do. This many take a few milliseconds. */
+const SERIES_PER_TURN = 1_000;
 
 /** The prom-client process metrics that matter for a broker, with their descriptions. */
 export const processMetrics: Readonly<Record<string, string>> = {
@@ -102,4 +108,32 @@ function histogram(name: string, labels: Line['labels'], { counts, sumMs }: Late
     return { metricName: `${name}_bucket`, labels: { ...labels, le }, value: count };
   });
   return [...buckets, { metricName: `${name}_sum`, labels, value: sumMs / 1000 }, { metricName: `${name}_count`, labels, value: count }];
+}
+
+/**
+ * The part of /metrics that Kafka's clients have pushed. Its names are already valid (src/broker/telemetry/series.ts).
+ *
+ * Formats the clients' series for Prometheus. A metric's type follows from its name, so clients cannot disagree about it.
+ */
+async function clientSeriesText(clients: readonly ClientSeries[]): Promise<string> {
+  const all = clients.flatMap(({ series }) => series);
+  let text = '';
+  let written = 0;
+  for (const [name, series] of Map.groupBy(all, (each) => each.name)) {
+    text += `\n# HELP ${name} Pushed by clients.\n# TYPE ${name} ${name.endsWith('_total') ? 'counter' : 'gauge'}\n`;
+    for (const each of series) {
+      text += lineOf(each);
+      if (++written % SERIES_PER_TURN === 0) await setImmediate();
+    }
+  }
+  return text;
+}
+
+function lineOf({ name, labels, value }: Series): string {
+  const pairs = Object.entries(labels).map(([label, text]) => `${label}="${escapeLabel(text)}"`);
+  return `${name}{${pairs.join(',')}} ${Number.isFinite(value) ? value : value > 0 ? '+Inf' : '-Inf'}\n`;
+}
+
+function escapeLabel(text: string): string {
+  return /[\\"\n]/.test(text) ? text.replaceAll(/[\\"]/g, '\\$&').replaceAll('\n', '\\n') : text;
 }

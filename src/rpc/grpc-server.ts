@@ -1,5 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import type { Socket } from 'node:net';
+import type { DetailedPeerCertificate } from 'node:tls';
 import type { DescMethod, Message } from '@bufbuild/protobuf';
 import { type handleBidiStreamingCall, Server, type ServerReadableStream, type ServerUnaryCall, type sendUnaryData } from '@grpc/grpc-js';
 import { BudgetPool } from '../base/budget-pool.ts';
@@ -8,7 +9,7 @@ import { FlotillaError } from '../base/errors.ts';
 import { type ConnectionSlot, slotOf } from '../port/connection-slot.ts';
 import type { Http2Requests } from '../port/http2-requests.ts';
 import { beginsWith, type Protocol } from '../port/protocol.ts';
-import { CallCertificates } from './grpc-certificates.ts';
+import { certificateSubjectOf, isEncrypted } from '../port/tls.ts';
 import { codecFor, MAX_MESSAGE_BYTES } from './grpc-codec.ts';
 import { crashOnInvariant, logFailedCall, toServiceError } from './grpc-errors.ts';
 import { FALLBACK_KEEPALIVE } from './grpc-keepalive.ts';
@@ -214,4 +215,28 @@ function readRequest(call: UnreadCall, signal: AbortSignal): Promise<Buffer> {
     call.once('end', () => reject(new FlotillaError('INVALID_REQUEST', 'The call has no request.')));
     call.once('data', resolve);
   });
+}
+
+/** Gives each gRPC call the verified certificate of its connection. */
+class CallCertificates {
+  /**
+   * Maps each verified certificate to its subject. Undefined until a client presents a certificate, so that other calls skip the lookup.
+   */
+  #subjects: WeakMap<object, string> | undefined;
+
+  /** Remembers the connection's certificate. Call this for each connection before passing it to gRPC. */
+  add(socket: Socket): void {
+    const subject = certificateSubjectOf(socket);
+    if (subject === undefined || !isEncrypted(socket)) return;
+    // Cache the certificate. gRPC requests it for each call, and Node would parse and hash it each time.
+    const certificate = socket.getPeerCertificate() as DetailedPeerCertificate;
+    socket.getPeerCertificate = () => certificate;
+    this.#subjects ??= new WeakMap();
+    this.#subjects.set(certificate, subject);
+  }
+
+  subjectOf(call: Pick<ServerUnaryCall<unknown, unknown>, 'getAuthContext'>): string | undefined {
+    const certificate = this.#subjects && call.getAuthContext().sslPeerCertificate;
+    return certificate && this.#subjects?.get(certificate);
+  }
 }

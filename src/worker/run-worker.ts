@@ -6,10 +6,10 @@ import { ConnectRuntime } from '../connect/cluster/runtime.ts';
 import { aborted } from '../connect/task/waits.ts';
 import { nodeEnvironment } from '../platform/environment.ts';
 import type { ProcessLogger } from '../platform/logger.ts';
+import { LOOK_MS, QuietHeap, type WorkloadSample } from '../platform/process/quiet-heap.ts';
 import { type ClusterAccess, connectWhenUp, whenUp } from './cluster.ts';
 import type { WorkerConfig } from './config/config.ts';
 import { openMemoryMib } from './config/keys.ts';
-import { watchHeap } from './heap-watch.ts';
 import { type ListenerOptions, openListener, type StartedWorker } from './http/listener.ts';
 import type { SqlOptions } from './sql/running.ts';
 import { SqlService } from './sql/service.ts';
@@ -18,6 +18,12 @@ import { threadOptions, type WorkerSetup } from './thread-options.ts';
 import { ThreadInspector } from './threads/inspector-thread.ts';
 import { JobThreads } from './threads/job-threads.ts';
 import { LOG_LEVELS } from './threads/protocol.ts';
+
+/**
+ * With this many connectors and tasks or more, the main thread counts as busy for tuning the garbage collector. Fewer leave little garbage
+ * in it, so V8's flags stay as they are.
+ */
+const MANY_JOBS = 16;
 
 /** Everything that {@link runWorker} needs. */
 export interface WorkerRun extends WorkerSetup {
@@ -146,4 +152,29 @@ function advertisedUrl(config: WorkerConfig, port: number): string {
   const { keys, listener } = config;
   const host = advertisedHost(config).replace(/^[^[]*:.*$/, '[$&]');
   return `${keys['rest.advertised.listener'] ?? listener.scheme}://${host}:${keys['rest.advertised.port'] ?? port}`;
+}
+
+/**
+ * Reports the activity of the worker's queries and connectors to a `QuietHeap`, which tunes V8's garbage collector.
+ *
+ * Samples the worker's activity periodically. Returns a function that stops that.
+ */
+function watchHeap(runtime: ConnectRuntime, sql: SqlService): () => void {
+  const heap = new QuietHeap();
+  const timer = setInterval(() => heap.look(workOf(runtime, sql)), LOOK_MS).unref();
+  return () => {
+    clearInterval(timer);
+    heap.release();
+  };
+}
+
+function workOf(runtime: ConnectRuntime, sql: SqlService): WorkloadSample {
+  const queries = sql.running?.engine.metrics.persistent ?? [];
+  const { user, system } = process.cpuUsage();
+  return {
+    hasPipelines: queries.length > 0 || runtime.jobs.size >= MANY_JOBS,
+    hasOnlyConnectors: queries.length === 0 && runtime.jobs.size > 0,
+    records: queries.reduce((sum, { records }) => sum + records, 0),
+    cpuMs: (user + system) / 1_000 - performance.eventLoopUtilization().active,
+  };
 }

@@ -1,4 +1,6 @@
 /** Debezium's JDBC sink. docs/connect/jdbc-changes.md is the manual. */
+
+import type { SinkContext } from 'flotilla/connect';
 import { type Context, defineSink, type Findings, type Problem, type SinkRecord } from 'flotilla/connect';
 import { dropTruncations, isTableRecord } from '../../common/table-records.ts';
 import { loginProblems, urlProblems } from '../database.ts';
@@ -9,7 +11,17 @@ import { openCopy } from '../verify/copy.ts';
 import { debeziumMapping, namesSource, tableOf } from './mapping.ts';
 import { RecordFilter } from './record-filter.ts';
 import { DEBEZIUM_SINK, type DebeziumConfig, debeziumProblems, debeziumWarnings, writerConfigOf } from './settings.ts';
-import { rewording, rewordingContext, rewordProblem } from './wording.ts';
+
+const OWN_WORDS: readonly (readonly [RegExp, string])[] = [
+  [/\bauto\.(?:create|evolve)=true/g, 'schema.evolution=basic'],
+  [/\bpk\.(mode|fields)\b/g, 'primary.key.$1'],
+  [/\bfields\.whitelist\b/g, 'field.exclude.list'],
+  [/\btable\.name\.format\b/g, 'collection.name.format'],
+  [/\bconnection\.user\b/g, 'connection.username'],
+  [/\bdb\.timezone\b/g, 'use.time.zone'],
+  [/ For others, see timestamp\.fields\.list\./g, ' Send the records with their schemas.'],
+  [/ Rename the topic with RegexRouter, or keep its dots .*/g, ' Correct collection.name.format.'],
+];
 
 const TRUNCATE_ADVICE = 'If its topic has one partition, set truncate.enabled=true.';
 
@@ -64,5 +76,34 @@ async function validate(context: Context<DebeziumConfig>): Promise<Findings> {
   return {
     problems: [...ofLogin, ...(isStrict ? ofTables : [])].map(rewordProblem),
     warnings: [...(isStrict ? [] : ofTables).map(rewordProblem), ...debeziumWarnings(config)],
+  };
+}
+
+function rewordText(text: string): string {
+  return OWN_WORDS.reduce((each, [theirs, own]) => each.replace(theirs, own), text);
+}
+
+/** Rewrites messages for Debezium's sink. The shared writer's advice names Confluent's keys, which are replaced with Debezium's. */
+function rewordProblem({ key, message }: Problem): Problem {
+  return { key: rewordText(key), message: rewordText(message) };
+}
+
+/** Rewrites an error's message in place, so that it keeps its class, which tells the worker what to do. */
+function rewordError<Thrown>(error: Thrown): Thrown {
+  if (error instanceof Error && rewordText(error.message) !== error.message) error.message = rewordText(error.message);
+  return error;
+}
+
+function rewording<Result>(work: Promise<Result>): Promise<Result> {
+  return work.catch((error: unknown) => Promise.reject(rewordError(error)));
+}
+
+function rewordingContext<Config>(context: SinkContext<unknown>, config: Config): SinkContext<Config> {
+  return {
+    ...context,
+    config,
+    warn: (id, message) => context.warn(id, message && rewordText(message)),
+    reject: (record, error) => context.reject(record, rewordError(error)),
+    skip: (record, error) => context.skip(record, rewordError(error)),
   };
 }

@@ -1,7 +1,9 @@
 /** Groups the rows of one table into statements, and keeps their order. */
 
+import type { Data } from 'flotilla/connect';
 import { DataError, type SinkRecord, type Value } from 'flotilla/connect';
 import { placeholderTest } from '../../common/placeholder.ts';
+import type { ColumnType } from '../dialect.ts';
 import { type Column, quotedName, type SinkDialect, type StatementShape, type TableName, type TextValue } from '../dialect.ts';
 import type { Columns } from './columns.ts';
 import { isRounded } from './rounding.ts';
@@ -9,7 +11,7 @@ import { areSame, type Cell, type SinkRow } from './rows.ts';
 import type { SinkConfig } from './settings.ts';
 import { needsColumn } from './tables.ts';
 import type { LostColumns } from './topic-columns.ts';
-import { standInFor } from './unavailable.ts';
+import { JSON_TEXT } from './values.ts';
 import { widerTypeOf } from './widening.ts';
 
 /** Rows that one SQL statement writes. `shape` has the statement's action, table and columns. */
@@ -143,4 +145,18 @@ export class StatementBuilder {
 function isSameShape(shape: StatementShape, next: StatementShape): boolean {
   const hasSameDefaults = shape.defaulted?.join() === next.defaulted?.join();
   return shape.action === next.action && areSame(shape.columns, next.columns) && areSame(shape.key, next.key) && hasSameDefaults;
+}
+
+/**
+ * Recognizes the placeholders in change events. PostgreSQL does not send a large value that an update left unchanged, so change capture
+ * sends a placeholder that fits the schema.
+ *
+ * Returns the value to insert into a new row where the record has only the placeholder for an unsent value. It adapts the placeholder to
+ * array and JSON columns. Null is not used, because it would look like a real value, and the column may not allow it.
+ */
+function standInFor(placeholder: Data, { type, isArray }: ColumnType): Data {
+  const { schema, value } = placeholder;
+  if (isArray && type !== 'text') return { value: [] };
+  const isJson = type.startsWith('json') || schema?.name === JSON_TEXT;
+  return isJson && typeof value === 'string' && !value.startsWith('{') ? { value: { [value]: value } } : placeholder;
 }

@@ -2,6 +2,8 @@
  * A source that is compatible with MongoDB's own MongoSourceConnector. Its offset is a position in the initial copy or in the change
  * stream. The offset's `_id` is the resume token, as in that connector's offsets.
  */
+
+import type { ConnectRecord, RowKind } from 'flotilla/connect';
 import { ConnectorError, compilePattern, defineSource, type SourceBatch, type SourceContext, type Struct } from 'flotilla/connect';
 import { untilStored } from '../../common/until-stored.ts';
 import type { DocumentFields } from '../bson.ts';
@@ -13,7 +15,6 @@ import { Connection, checkOn, type MongoDriver } from '../connection.ts';
 import { DocumentConverter } from '../documents.ts';
 import { accessOf, parseUri } from '../settings.ts';
 import { recordMaker } from './records.ts';
-import { describeDocument } from './row-kinds.ts';
 import { copiesExisting, SOURCE, type SourceConfig, secondsOf, sourceProblems } from './settings.ts';
 
 type Context = SourceContext<SourceConfig>;
@@ -131,4 +132,21 @@ async function firstOffset(config: SourceConfig, connection: Connection): Promis
 function partitionName({ 'offset.partition.name': name, 'connection.uri': uri, database, collection }: SourceConfig): string {
   const { scheme, hosts } = parseUri(uri);
   return name || `${scheme}://${hosts.toSorted().join(',')}/${database}${collection && `.${collection}`}`;
+}
+
+/** Implements `describeRow`. All records of one configuration are of one kind. */
+function describeDocument(_: ConnectRecord, config: SourceConfig): RowKind | undefined {
+  if (!config['change.stream.document.key.as.key']) return undefined;
+  const lookup = config['change.stream.full.document'];
+  const hasDocuments = config['publish.full.document.only'] || lookup === 'updateLookup' || lookup === 'required';
+  if (hasDocuments) return mergesCollections(config) ? 'change' : 'row';
+  // Updates have only the changed fields. Without a first copy, no reader could build the collection from them.
+  return config['startup.mode'] === 'copy_existing' || config['copy.existing'] ? 'change' : undefined;
+}
+
+/** Whether `topic.namespace.map` may send several collections to one topic, where their ids can clash. */
+function mergesCollections(config: SourceConfig): boolean {
+  const names: Record<string, string> = JSON.parse(config['topic.namespace.map'] || '{}');
+  const targets = Object.values(names);
+  return ('*' in names && config.collection === '') || new Set(targets).size < targets.length;
 }

@@ -1,15 +1,16 @@
 /** Collects the connectors' state by reading the workers' internal topics, so it works even when no worker is running. */
 
 import { FlotillaError } from '../../base/errors.ts';
+import { many } from '../../base/format-value.ts';
 import { isTopicName } from '../../base/group-name.ts';
 import { WORKERS_GROUP } from '../../base/internal-topics.ts';
 import type { Client } from '../../client/index.ts';
 import { type LossTally, MISSING_TOPICS } from '../../contracts/connect-losses.ts';
 import type { StoredStaleSummary } from '../../contracts/connect-stale.ts';
-import { STALE_WARNING } from '../../contracts/connect-stale.ts';
+import { STALE_WARNING, type StaleSummary, staleRemedy } from '../../contracts/connect-stale.ts';
 import { CONFIGS_TOPIC, type DesiredJobs, type Run, runOf, STATUS_TOPIC, stateWithout } from '../../contracts/connect-state.ts';
 import { OFFSETS_TOPIC, parseSweepEntry, type SweepEntry } from '../../contracts/connect-sweeps.ts';
-import type { Component } from '../../contracts/flows.ts';
+import type { Component, ComponentFinding } from '../../contracts/flows.ts';
 import { ownerIn } from '../../contracts/stored-owner.ts';
 import type { Access } from '../compacted-log.ts';
 import { LatestValues } from '../latest-values.ts';
@@ -18,7 +19,6 @@ import type { Collector } from './collector.ts';
 import { type CountedLoss, type Job, jobFindings, lossFindings, NO_WORKER } from './connector-findings.ts';
 import { type OwnerState, ownerFindings, ownerStates } from './owners.ts';
 import { sum } from './readers.ts';
-import { staleFindings } from './stale-findings.ts';
 import { type OpenSweep, openSweeps, sweepFindings } from './sweep-findings.ts';
 import { UnassignedWaits } from './unassigned.ts';
 
@@ -195,4 +195,24 @@ function jobsOf(target: DesiredJobs, entries: readonly StatusEntry[], tallies: r
       missingWarning: job.warnings?.find((_, at) => job.warningIds?.[at] === MISSING_TOPICS),
     };
   });
+}
+
+/** The health finding about a source's stale tables. */
+function staleFindings(connector: string, summary: StaleSummary | undefined): ComponentFinding[] {
+  const first = summary?.tables[0];
+  if (summary === undefined || first === undefined) return [];
+  const others = summary.count > 1 ? ` and ${many(summary.count - 1, 'more table')}` : '';
+  const cause = `The copies of ${first.table}${others} may differ from the source. ${first.reason}`;
+  const progress = { stale: '', queued: ' Its resync has been requested.', failed: ' Its resync has failed.' }[first.state];
+  const finding: ComponentFinding = {
+    kind: 'connector-stale-tables',
+    severity: 'degraded',
+    count: summary.count,
+    summary: `has ${many(summary.count, 'stale table')}`,
+    cause: cause + progress,
+    detail: first.failure && `${cause}${progress} ${first.failure}`,
+    atMs: first.since_ms,
+    remedy: staleRemedy(connector, summary),
+  };
+  return [finding];
 }

@@ -1,5 +1,5 @@
 /**
- * The broker's own metrics about the telemetry that Kafka's clients push to it (KIP-714). src/http/client-series.ts serves the pushed
+ * The broker's own metrics about the telemetry that Kafka's clients push to it (KIP-714). src/http/metrics.ts serves the pushed
  * values.
  */
 import type { Metric } from './metric.ts';

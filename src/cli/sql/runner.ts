@@ -11,10 +11,31 @@ import { fileText, type Streams } from '../io.ts';
 import { Refusal, type SqlApi } from './api.ts';
 import type { Display } from './display.ts';
 import { printableLines, showEntity } from './entities.ts';
-import { HELP } from './help.ts';
 import { showQuery } from './query.ts';
 import { COMMANDS, type Script, type ScriptStep, splitSteps } from './script.ts';
 import { holdsSecret } from './secrets.ts';
+
+/** What `help` prints. */
+const HELP = `A statement ends with a semicolon, and may have several lines.
+
+  SHOW TOPICS;  SHOW STREAMS;  SHOW TABLES;  SHOW QUERIES;  SHOW FUNCTIONS;
+  DESCRIBE orders;                       Shows the columns
+  SELECT * FROM orders LIMIT 5;          Reads what is there, and ends
+  SELECT * FROM orders EMIT CHANGES;     Reads all records, and new ones until Ctrl-C
+  SET 'auto.offset.reset' = 'latest';    Makes EMIT CHANGES read only new ones
+  CREATE TABLE spent AS                  Keeps a result up to date
+    SELECT customer, SUM(total) AS total FROM orders GROUP BY customer;
+
+Commands need no semicolon.
+
+  output table|json|csv    Chooses how results are printed
+  RUN SCRIPT 'file'        Runs the statements of a file
+  SPOOL 'file'             Adds statements and results to a file, until SPOOL OFF
+  clear                    Clears the screen
+  exit, quit, Ctrl-D       Leaves the shell
+
+Tab completes a word. Up and Down recall statements.
+Ctrl-C ends the running query, or clears the input.`;
 
 export const PROMPT = 'sql> ';
 const MAX_NESTED_SCRIPTS = 10;

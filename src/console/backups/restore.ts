@@ -2,9 +2,10 @@
 import { h } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { isInternal } from '../../base/internal-topics.ts';
-import type { BackupListJson, RestoreRequestJson } from '../../http/api/admin/backups.ts';
+import type { BackupListJson, RestoreReportJson, RestoreRequestJson } from '../../http/api/admin/backups.ts';
 import type { TopicList } from '../../http/api/admin/topics.ts';
 import { navigate } from '../frame/address.ts';
+import { ApiError, api } from '../frame/api.ts';
 import { afterTyping, useGet, useLoad } from '../frame/load.ts';
 import { ActionDialog } from '../parts/action.ts';
 import { CheckField, Choice, SelectField, TextField } from '../parts/fields.ts';
@@ -13,8 +14,10 @@ import { Failure, loaded } from '../parts/states.ts';
 import { TIME_ZONE } from '../records/view.ts';
 import { RestorePreview } from './preview.ts';
 import { progressHref } from './progress.ts';
-import { requestRestore } from './restore-call.ts';
 import { readTypedTime, timeFieldProps } from './typed-time.ts';
+
+/** A broker gives each attempt 30 seconds, so this allows about five minutes. */
+const MAX_ATTEMPTS = 10;
 
 /** What the dialog starts with. */
 interface RestoreTopicProps {
@@ -140,4 +143,28 @@ function useDryRun(request: RestoreRequestJson | undefined) {
   );
   const setAllowIncomplete = (isAllowed: boolean) => setAcceptedKey(isAllowed ? key : undefined);
   return { preview, allowIncomplete: request !== undefined && acceptedKey === key, setAllowIncomplete };
+}
+
+/**
+ * Sends the request, and repeats it after a timeout. Checking a large backup can take longer than a broker or a proxy waits for one
+ * request. The controller continues the check meanwhile, and the next attempt joins it.
+ */
+async function requestRestore(body: RestoreRequestJson, signal?: AbortSignal): Promise<RestoreReportJson> {
+  for (let attempt = 1; ; attempt++) {
+    try {
+      const report = await api<RestoreReportJson>('POST', 'api/restores', { body, signal });
+      // An attempt that timed out may have done the restore, which the broker then reports as a repetition. For the user it is not one.
+      const mayHaveRestored = attempt > 1 && !body.validateOnly;
+      return { ...report, notes: report.notes.map(withLocalTimes), isRepeat: report.isRepeat && !mayHaveRestored };
+    } catch (error) {
+      if (error instanceof ApiError) error.message = withLocalTimes(error.message);
+      const isTimeout = error instanceof ApiError && error.status === 504;
+      if (!isTimeout || attempt === MAX_ATTEMPTS) throw error;
+    }
+  }
+}
+
+/** Rewrites the UTC times in a broker's text as the dialog shows and takes times: in the browser's zone. */
+function withLocalTimes(text: string): string {
+  return text.replaceAll(/\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/g, (iso) => time(Date.parse(iso)));
 }

@@ -12,12 +12,11 @@ import { usePolled } from '../frame/poll.ts';
 import { groupColumn, lagColumns, lagTime } from '../groups/lag.ts';
 import { Chart, column, Sparkline } from '../parts/chart.ts';
 import { UnreachableBrokers } from '../parts/finding.ts';
-import { byteRate, bytes } from '../parts/format.ts';
-import { Card, Page } from '../parts/layout.ts';
+import { byteRate, bytes, duration } from '../parts/format.ts';
+import { Card, Page, Stats } from '../parts/layout.ts';
 import { Empty } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { Findings } from './findings.ts';
-import { StoreCard } from './store.ts';
 import { SummaryCards } from './summary-cards.ts';
 
 const topicColumns: readonly Column<TopicLoad>[] = [
@@ -81,4 +80,23 @@ function figures({ history, furthestBehind, busiest, silent, groups }: Overview)
       ),
     ),
   ];
+}
+
+/**
+ * The overview's card on tiered storage: the bytes on disk and in the object store, the backlog of uploads, and the newest backup's age.
+ */
+function StoreCard({ store }: Pick<ClusterHealth, 'store'>) {
+  if (store === undefined) return null;
+  const { url, localBytes, remoteBytes, pendingBytes, behindMs, backupIntervalMs, backupAgeMs, backupVerifiedAgeMs } = store;
+  const backup = backupAgeMs === undefined ? 'None known' : `${duration(backupAgeMs)} old`;
+  const stats = {
+    'On all disks': bytes(localBytes),
+    'In the store': bytes(remoteBytes),
+    'To upload': bytes(pendingBytes),
+    Uploads: behindMs === 0 ? 'On time' : `${duration(behindMs)} behind`,
+    Backup: backupIntervalMs === 0 ? 'Off' : backup,
+    ...(backupIntervalMs > 0 && { Verified: backupVerifiedAgeMs === undefined ? 'No' : `${duration(backupVerifiedAgeMs)} ago` }),
+  };
+  const actions = h('a', { href: href(['backups']) }, 'All backups');
+  return h(Card, { title: 'Tiers and backup', actions }, h(Stats, { stats }), url && h('p', { class: 'muted' }, h('code', null, url)));
 }

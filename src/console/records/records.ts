@@ -1,12 +1,15 @@
 /** A topic's records tab. It shows one page of search results, or the newest records as they arrive. */
 import { type ComponentChildren, Fragment, h } from 'preact';
-import { useState } from 'preact/hooks';
-import type { Scanned, Search } from '../../http/api/records/shapes.ts';
+import { useEffect, useRef, useState } from 'preact/hooks';
+import { membersOf } from '../../base/json/text.ts';
+import type { Scanned, Search, TailUpdate } from '../../http/api/records/shapes.ts';
 import { hrefWith, navigate, useAddress } from '../frame/address.ts';
-import { path } from '../frame/api.ts';
-import { reload, useLoad } from '../frame/load.ts';
+import { asError, path } from '../frame/api.ts';
+import { useFeed } from '../frame/live.ts';
+import { changes, type Loading, reload, useLoad } from '../frame/load.ts';
 import { ifAllowed } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
+import { useStore } from '../frame/store.ts';
 import { CommandLine } from '../parts/command.ts';
 import { curlLine } from '../parts/curl.ts';
 import { openDialog } from '../parts/dialog.ts';
@@ -16,13 +19,19 @@ import { Button } from '../parts/layout.ts';
 import { Empty, loaded, Notice } from '../parts/states.ts';
 import { ChooseDecoder, decodersOf } from './decoders.ts';
 import { DownloadRecords } from './download.ts';
-import { hasOrigin } from './record.ts';
+import { hasOrigin, type LoadedRecord, recordsOf } from './record.ts';
 import { RecordTable } from './record-table.ts';
 import { Redrive } from './redrive.ts';
 import { type SearchResult, search } from './search.ts';
 import { SearchForm } from './search-form.ts';
-import { MAX_KEPT, useTail } from './tail.ts';
 import { consumeCommand, filtersOf, isFiltered, needsCurl, PAGE_RECORDS, startOf, type View, viewOf } from './view.ts';
+
+const MAX_KEPT = 100;
+/** The most records per second to show, since no user reads faster. Above this rate, the broker skips to the end of the topic. */
+const MAX_PER_SECOND = 100;
+
+/** The state of the live view of a topic: the records received, how much was scanned, and how many offsets the rate limit has skipped. */
+type Tail = Pick<TailUpdate, 'skipped' | 'scanned'> & { readonly records: readonly LoadedRecord[] };
 
 interface ViewProps {
   readonly topic: string;
@@ -161,4 +170,31 @@ function LiveRecords({ topic, view }: ViewProps) {
       command && h(CommandLine, { command }),
     ];
   });
+}
+
+/** Follows a topic, and returns the newest records first. It resumes at its position after a pause or a lost connection. */
+function useTail(topic: string, view: View, isPaused: boolean): Loading<Tail> {
+  const [tail, setTail] = useState<Loading<Tail>>({});
+  const cursor = useRef<string | undefined>(undefined);
+  const { input, error } = inputOf(topic, view);
+  // Clear the error when the page reloads its data, as "Try again" makes it do. The feed below then subscribes again.
+  useEffect(() => setTail(({ data }) => ({ data })), [useStore(changes)]);
+  useFeed<TailUpdate>('tail', isPaused || tail.error ? undefined : input, {
+    resume: () => ({ cursor: cursor.current }),
+    onData: ({ skipped, scanned, ...update }, message) => {
+      cursor.current = update.cursor;
+      const fresh = update.records.length === 0 ? [] : recordsOf(membersOf(message).get('data') ?? '').reverse();
+      setTail(({ data }) => ({ data: { skipped, scanned, records: [...fresh, ...(data?.records ?? [])].slice(0, MAX_KEPT) } }));
+    },
+    onEnd: (reason) => setTail(({ data }) => ({ data, error: reason })),
+  });
+  return error === undefined ? tail : { error };
+}
+
+function inputOf(topic: string, view: View) {
+  try {
+    return { input: { topic, ...filtersOf(view), ...decodersOf(topic, view), maxPerSecond: MAX_PER_SECOND } };
+  } catch (error) {
+    return { error: asError(error) };
+  }
 }

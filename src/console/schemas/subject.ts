@@ -1,25 +1,34 @@
 /** One subject: its versions, one of them in full, and what changed. */
 import { type ComponentChildren, Fragment, h } from 'preact';
 import { printable } from '../../base/format-value.ts';
-import { href, useParameter } from '../frame/address.ts';
+import { href, navigate, useParameter } from '../frame/address.ts';
 import { api, path } from '../frame/api.ts';
 import { useLoad } from '../frame/load.ts';
 import { ifAllowed } from '../frame/rights.ts';
 import { session } from '../frame/session.ts';
+import { ActionDialog } from '../parts/action.ts';
 import { CopyButton } from '../parts/command.ts';
 import { openDialog } from '../parts/dialog.ts';
 import { SelectField } from '../parts/fields.ts';
-import { count, time } from '../parts/format.ts';
+import { count, plural, time } from '../parts/format.ts';
 import { Badge, Button, Card, Facts, Page } from '../parts/layout.ts';
 import { loaded } from '../parts/states.ts';
 import { Code } from '../records/code.ts';
-import { DeleteSchema } from './delete.ts';
 import { Diff } from './diff.ts';
 import { RegisterSchema } from './register.ts';
-import { fetchReferrers, getVersion, listVersions, type Version } from './registry.ts';
+import { fetchReferrers, getVersion, listVersions, remove, type Version } from './registry.ts';
 import { readable, topicOf, typeNames } from './schema-text.ts';
 import { RegistrySettings } from './settings.ts';
 import { RegistryOff } from './subjects.ts';
+
+interface DeleteProps {
+  readonly subject: string;
+  /** All versions of the subject. Soft-deleted versions are negative. */
+  readonly versions: readonly number[];
+  /** If not set, the whole subject is deleted. */
+  readonly version?: number;
+  readonly isPermanent: boolean;
+}
 
 const parent = { label: 'Schemas', href: href(['schemas']) };
 
@@ -143,4 +152,26 @@ function Changes({ version, others }: { readonly version: Version; readonly othe
     { title: `Changes from version ${older} to ${newer}`, actions },
     loaded(loading, (other) => h(Diff, other.version === older ? { before: other, after: version } : { before: version, after: other })),
   );
+}
+
+/** Deletes a subject or one version: first a soft delete, then a permanent one. */
+function DeleteSchema({ subject, versions, version, isPermanent }: DeleteProps) {
+  const name = printable(subject);
+  const affected = versions.filter((each) => isPermanent || each > 0).length;
+  const what = version === undefined ? `${name} with ${plural(affected, 'version')}` : `version ${version} of ${name}`;
+  const loses = isPermanent
+    ? `This removes ${what} permanently. Records written with it can no longer be decoded, unless another subject has the same schema.`
+    : `This hides ${what} from producers and from compatibility checks. Records written with it stay readable.`;
+  const run = async () => {
+    await remove(subject, version, isPermanent);
+    if (isPermanent) navigate(href(version === undefined || versions.length === 1 ? ['schemas'] : ['schemas', subject]));
+    return `Deleted ${what}${isPermanent ? ' permanently' : ''}.`;
+  };
+  return h(ActionDialog, {
+    title: `Delete ${version === undefined ? name : `version ${version}`}${isPermanent ? ' permanently' : ''}`,
+    verb: isPermanent ? 'Delete permanently' : 'Delete',
+    destroys: { name, loses },
+    command: { words: 'schema delete', args: [subject], options: { version, permanent: isPermanent } },
+    run,
+  });
 }

@@ -3,18 +3,26 @@ import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import { indented } from '../../base/json/text.ts';
 import { session } from '../frame/session.ts';
+import { ActionDialog } from '../parts/action.ts';
 import { closeDialog, Dialog, openDialog } from '../parts/dialog.ts';
+import { download } from '../parts/download.ts';
 import { Choice } from '../parts/fields.ts';
+import { sentence } from '../parts/finding.ts';
 import { count, duration, plural } from '../parts/format.ts';
 import { Badge, Button } from '../parts/layout.ts';
 import { Empty, Failure, Notice } from '../parts/states.ts';
 import { type Column, Table } from '../parts/table.ts';
 import { Code, coloured, visible } from '../records/code.ts';
 import { answerOf } from './answers.ts';
-import { DownloadRows } from './download.ts';
+import { csvOf, jsonLinesOf } from './files.ts';
 import { ResultChart } from './result-chart.ts';
 import { isNumeric, type ResultColumn, type Row, type Rows, textOf } from './rows.ts';
 import type { Outcome } from './runner.ts';
+
+const HINTS: Readonly<Record<string, string>> = {
+  csv: 'For spreadsheets. A text that could be taken for a formula gets an apostrophe. Numbers keep all their digits.',
+  jsonl: 'One object per line, with the exact values.',
+};
 
 const TONES = { running: 'info', done: 'good', stopped: 'plain', failed: 'bad' } as const;
 const MAX_CELL_CHARS = 200;
@@ -85,4 +93,30 @@ function cellOf(cell: string, { name }: ResultColumn) {
     );
   };
   return [start, ' ', h(Button, { look: 'small', label: `Show all of ${name}`, onClick }, '…')];
+}
+
+/** Says why the file lacks rows of the result, if it does. */
+function gapOf({ state }: Outcome, { kind, isCut, shown }: Rows): string | undefined {
+  const kept = `the ${kind === 'pull' ? 'first' : 'newest'} ${plural(shown.length, 'row')}`;
+  if (isCut) return `The file has only ${kept}. To get all, run the query with \`flotilla sql --format csv\``;
+  return state === 'done' ? undefined : 'The query has not reached its end, so the file has only the rows so far';
+}
+
+/** Saving the rows that the page has kept. */
+function DownloadRows({ outcome, rows }: { readonly outcome: Outcome; readonly rows: Rows }) {
+  const [format, setFormat] = useState('csv');
+  const gap = gapOf(outcome, rows);
+  const run = async () => {
+    // Check for missing rows again, because the query may have continued since the dialog was drawn.
+    const name = `${gapOf(outcome, rows) === undefined ? 'result' : 'result-partial'}.${format}`;
+    download(name, new Blob([format === 'csv' ? csvOf(rows) : jsonLinesOf(rows)]));
+    return `Saved ${plural(rows.shown.length, 'row')} as ${name}.`;
+  };
+  return h(
+    ActionDialog,
+    { title: 'Download the result', verb: 'Download', command: undefined, run },
+    h(Choice, { label: 'Format', value: format, onChange: setFormat, options: { csv: 'CSV', jsonl: 'JSON' } }),
+    h('small', null, HINTS[format]),
+    gap && h(Notice, { tone: 'warn' }, sentence(gap)),
+  );
 }

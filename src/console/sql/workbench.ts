@@ -1,6 +1,6 @@
 /** The editor's tab: the editor with its buttons, the outcomes below it, and the streams, tables and topics beside it. */
 import { type ComponentChildren, h } from 'preact';
-import { useEffect, useLayoutEffect, useRef } from 'preact/hooks';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { SqlCatalog } from '../../contracts/sql-http.ts';
 import { setParameters, useAddress } from '../frame/address.ts';
 import { useStore } from '../frame/store.ts';
@@ -11,7 +11,11 @@ import type { Editor } from './editor.ts';
 import { OutcomeCard } from './outcome.ts';
 import type { Runner } from './runner.ts';
 import { firstQuery } from './script.ts';
-import { Sources, userTopics } from './sources.ts';
+
+const MAX_LISTED = 50;
+
+/** Returns the topics whose names do not begin with an underscore, which by convention marks an internal topic. */
+const userTopics = ({ topics }: SqlCatalog): string[] => topics.filter((topic) => !topic.startsWith('_'));
 
 interface Props {
   readonly editor: Editor;
@@ -83,5 +87,34 @@ function firstSteps(editor: Editor, catalog: SqlCatalog) {
       h('p', null, 'You can query any topic as it is. Add ', h('code', null, 'EMIT CHANGES'), ' to see rows as they come.'),
       h('div', { class: 'row' }, buttons, button('Create an example stream', EXAMPLE)),
     ),
+  );
+}
+
+/** The list of streams, tables and topics beside the editor. */
+function Sources({ catalog, onPick }: { readonly catalog: SqlCatalog; readonly onPick: (name: string) => void }) {
+  const [search, setSearch] = useState('');
+  const wanted = search.trim().toLowerCase();
+  const declared = (kind: string) => catalog.sources.filter(({ type }) => type === kind).map(({ name }) => name);
+  const list = (title: string, all: readonly string[]) => {
+    const names = all.filter((name) => name.toLowerCase().includes(wanted));
+    const items = names
+      .slice(0, MAX_LISTED)
+      .map((name) => h('li', { key: name }, h(Button, { look: 'quiet', label: `Query ${name}`, onClick: () => onPick(name) }, name)));
+    return h(
+      'div',
+      null,
+      h('h2', null, title, h('span', null, count(names.length))),
+      items.length > 0 && h('ul', { 'aria-label': title }, items),
+      names.length > MAX_LISTED && h('small', null, `Search to see the other ${count(names.length - MAX_LISTED)}.`),
+    );
+  };
+  const onInput = (event: Event) => setSearch((event.currentTarget as HTMLInputElement).value);
+  return h(
+    'aside',
+    { class: 'card stack sources', 'aria-label': 'Streams, tables and topics' },
+    h('input', { type: 'search', 'aria-label': 'Search streams, tables and topics', placeholder: 'Search  ( / )', value: search, onInput }),
+    list('Streams', declared('STREAM')),
+    list('Tables', declared('TABLE')),
+    list('Topics', wanted === '' ? userTopics(catalog) : catalog.topics),
   );
 }

@@ -6,12 +6,16 @@ import { schemaTypes } from '../../schema/types.ts';
 import { Refusal } from '../errors.ts';
 import type { Freshness } from '../log/reader.ts';
 import { inContext, qualified } from '../names.ts';
+import { LATEST } from '../schemas/content.ts';
+import { readMetadata, withoutVersion } from '../schemas/metadata.ts';
+import { checkRuleSet, mergeRuleSets, type RuleSet, readRuleSet, withoutRules } from '../schemas/rules.ts';
+import { readTagged } from '../tags/tags.ts';
 import type { RegistryResponse, SubjectPermission } from '../types.ts';
 import type { Call, Change } from './call.ts';
+import { versionOf } from './call.ts';
 import { deleteContext, deleteSubject, deleteVersion } from './deletion.ts';
-import { checkAgainstSubject, checkAgainstVersion, lookUp } from './posted.ts';
-import { findRegistered, register } from './register.ts';
-import { retag } from './retag.ts';
+import { checkAgainstSubject, checkAgainstVersion, lookUp, parsePosted, withTags } from './posted.ts';
+import { decideRegistration, findRegistered, register } from './register.ts';
 import { getByGuid, getById, getTextById, listIdsOfGuid, listSchemas, listSubjectsOfId, listVersionsOfId } from './schemas.ts';
 import { deleteConfig, deleteMode, getConfig, getMode, putConfig, putMode } from './settings.ts';
 import { getByMetadata, getVersion, getVersionText, listContexts, listReferrers, listSubjects, listVersions } from './subjects.ts';
@@ -148,4 +152,28 @@ function contextNamed(text: string): string {
   const name = text.replace(/^:|:$/g, '');
   if (name.includes(':')) throw new Refusal('BAD_REQUEST', `The context ${quoted(text)} has a colon in its name.`);
   return name.startsWith('.') ? name : `.${name}`;
+}
+
+/** `POST …/versions/{version}/tags`: registers a copy of a version with other tags, metadata or rules. */
+async function retag(call: Call): Promise<Change> {
+  const { body, authorizer, subject } = call;
+  authorizer.require('read', subject);
+  const { content } = versionOf(call, 'live');
+  const metadata = readMetadata(body.object('metadata')) ?? withoutVersion(content.metadata);
+  const changes = { add: readTagged(body.objects('tagsToAdd')), remove: readTagged(body.objects('tagsToRemove')) };
+  const posted = await withTags(call, await parsePosted(call, { ...content, metadata, ruleSet: ruleSetOf(call) }), changes);
+  return decideRegistration(call, { posted, id: undefined, version: body.integer('newVersion') || LATEST });
+}
+
+/** Returns the rules that the request asks for, or undefined if the new version inherits those of the latest version. */
+function ruleSetOf({ body, state, subject }: Call): RuleSet | undefined {
+  const whole = readRuleSet(body.object('ruleSet'));
+  const toMerge = readRuleSet(body.object('rulesToMerge'));
+  const toRemove = new Set(body.textSet('rulesToRemove'));
+  checkRuleSet(whole);
+  checkRuleSet(toMerge);
+  if (toMerge === undefined && toRemove.size === 0) return whole;
+  if (whole !== undefined) throw new Refusal('INVALID_RULE_SET', 'Send either ruleSet, or rulesToMerge and rulesToRemove.');
+  const merged = mergeRuleSets(state.version(subject, LATEST, 'live')?.content.ruleSet, toMerge);
+  return merged && withoutRules(merged, toRemove);
 }

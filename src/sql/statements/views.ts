@@ -5,12 +5,14 @@ import { writerIn } from '../catalog/view-records.ts';
 import { SqlError } from '../errors.ts';
 import { openWriter } from '../formats/index.ts';
 import { keyNameBeside } from '../formats/infer-topic.ts';
+import type { FormatChoice, FormatName } from '../formats/layout.ts';
 import { FieldNotes } from '../guess/notes.ts';
 import { PLAN_VERSION, type Plan, sourcesOf } from '../ksql/plan/steps.ts';
 import { withOutermostScope } from '../pull/query.ts';
 import { quietRuntimeOf } from '../pull/run/execution.ts';
+import { nameText } from '../syntax/names.ts';
 import type { StatementOf } from '../syntax/tree.ts';
-import { STRING } from '../types.ts';
+import { type Column, containsKind, STRING } from '../types.ts';
 import type { ViewPlan } from '../views/plan/steps.ts';
 import { inputTreeOf, type PlannedView, planView } from '../views/plan/view.ts';
 import type { CatalogChange, NewTopic, StatementContext } from './context.ts';
@@ -22,8 +24,9 @@ import { PROPERTIES, Properties } from './properties.ts';
 import { DIALECT, TOPIC_PREFIX } from './settings.ts';
 import { checkNewName } from './shadowing.ts';
 import { checkFormats, chooseFormat, planMissingTopic } from './storage.ts';
-import { exactFormatOf } from './view-formats.ts';
 import { checkReadersFit } from './view-rules.ts';
+
+const EXACT_FORMATS: readonly FormatName[] = ['JSON', 'JSON_SR', 'AVRO', 'PROTOBUF'];
 
 export type CreateView = StatementOf<'createView'>;
 
@@ -177,4 +180,27 @@ export function finishBuild(catalog: Catalog, { id, application }: Pick<Persiste
   const old = catalog.creatorOf(query.target);
   const view = edits.source(query.target, { ...(query.plan.sink as Source), declarer: query.owner });
   return [...(old === undefined ? [] : [edits.query(old.id, null)]), view, finished];
+}
+
+/**
+ * Chooses the format of a view's topic. The topic must have the view's exact rows, because consumers and other views rely on that.
+ *
+ * Returns the format with the options that keep nulls. @throws SqlError if the format would change a value of one of the columns
+ */
+function exactFormatOf(format: FormatChoice, columns: readonly Column[]): FormatChoice {
+  if (!EXACT_FORMATS.includes(format.name))
+    throw new SqlError(`${format.name} cannot hold every value of a view. Choose one of ${EXACT_FORMATS.join(', ')}.`);
+  if (format.name === 'JSON') return format;
+  const numeric = columns.find(({ type }) => containsKind(type, 'NUMERIC'));
+  if (numeric !== undefined) {
+    const problem = `${format.name} has no type for the column ${nameText(numeric.name)}, whose numbers may have any number of digits.`;
+    throw new SqlError(`${problem} Cast them, as in x::bigint, x::decimal(18, 2) or x::float8, or use JSON.`);
+  }
+  if (format.name !== 'PROTOBUF') return format;
+  const collection = columns.find(({ type }) => containsKind(type, 'ARRAY') || containsKind(type, 'MAP'));
+  if (collection !== undefined)
+    throw new SqlError(
+      `PROTOBUF cannot hold a null array or map, which the column ${nameText(collection.name)} may have. Use AVRO or JSON.`,
+    );
+  return { ...format, nullableRepresentation: 'OPTIONAL' };
 }

@@ -1,5 +1,10 @@
 /** The steps that keep tables, hold changes back, call services, or run the user's processor. */
+
+import { exponentialMs } from '../../base/backoff.ts';
+import { formatValue } from '../../base/format-value.ts';
+import { allowsRetry, DEFAULT_ATTEMPTS, DEFAULT_BACKOFF_MS, DEFAULT_MAX_BACKOFF_MS } from '../../base/handler-retries.ts';
 import type { RetryOptions } from '../../client/index.ts';
+import type { Retry } from '../operators/async-map.ts';
 import { AsyncMap, type AsyncShape } from '../operators/async-map.ts';
 import { type ProcessorSetup, UserProcessor } from '../operators/processor.ts';
 import { Suppress } from '../operators/suppress.ts';
@@ -10,7 +15,6 @@ import { computedKeys, type KeyFormat } from '../state/keys.ts';
 import { type Codec, structuredValues, valuesOf } from '../state/values.ts';
 import { type Step, type TimeUse, topicMirror } from '../topology/node.ts';
 import { countOf, invalid, millisecondsOf } from '../topology/quantities.ts';
-import { AsyncRetry } from './async-retry.ts';
 import { checkFunction, checkOptions, type Flow, type Graph, storesBehind, type TableFlow } from './graph.ts';
 import { synchronous } from './results.ts';
 import { toStream } from './stateless.ts';
@@ -124,4 +128,28 @@ export function process(flow: Flow, given: unknown, setUp: ProcessorSetup, optio
   const create = (step: Step) => new UserProcessor(step, setUp);
   const time = { canBeLate: true, holdsRecords: true, setsTimestamps: true };
   return { graph, keys: undefined, node: graph.add({ kind: 'process', name, parents: [parent], layout: 'processor', time, create }) };
+}
+
+/** Parses the option `retry` of `mapAsync`. It has the same fields and defaults as the retry option of the SDK's subscriptions. */
+class AsyncRetry implements Retry {
+  readonly attempts: number;
+  readonly #backoffMs: number;
+  readonly #maxBackoffMs: number;
+  readonly #when: RetryOptions['when'];
+
+  /** Without options, a call has one attempt. @throws FlotillaError STREAMS_INVALID_TOPOLOGY */
+  constructor(options: RetryOptions = { attempts: 1 }) {
+    const read = checkOptions(options, ['attempts', 'backoffMs', 'maxBackoffMs', 'when'], 'retry');
+    const { attempts = DEFAULT_ATTEMPTS, backoffMs = DEFAULT_BACKOFF_MS, maxBackoffMs = DEFAULT_MAX_BACKOFF_MS, when } = read;
+    if (when !== undefined && typeof when !== 'function') throw invalid(`retry.when must be a function, not ${formatValue(when)}.`);
+    this.attempts = attempts === Number.POSITIVE_INFINITY ? attempts : countOf(attempts, 'retry.attempts', 1);
+    this.#backoffMs = millisecondsOf(backoffMs, 'retry.backoffMs');
+    this.#maxBackoffMs = millisecondsOf(maxBackoffMs, 'retry.maxBackoffMs');
+    this.#when = when;
+  }
+
+  delayMsAfter(attempt: number, error: unknown): number | undefined {
+    if (attempt >= this.attempts || !allowsRetry(this.#when, error)) return undefined;
+    return exponentialMs(attempt - 1, this.#backoffMs, this.#maxBackoffMs);
+  }
 }

@@ -4,13 +4,19 @@
 
 import { FlotillaError } from '../../../base/errors.ts';
 import { listFew } from '../../../base/format-value.ts';
+import { withTimeout } from '../../../base/timeout.ts';
 import type { LinkFinding, SwitchReport } from '../../../contracts/links.ts';
 import { isMirroring } from '../../../metadata/links.ts';
+import type { LinkContext } from './context.ts';
 import { finding, rankFindings } from './findings.ts';
-import { refuseStalePromotion } from './repeated-promotion.ts';
+import { leftoversSync } from './leftovers.ts';
 import { evaluateRules } from './rules/rules.ts';
+import type { RunningLink } from './running-link.ts';
 import type { LinkSupervisor } from './supervisor.ts';
 import { awaitPromoted, chosenTopics, decideSwitch, RESTART_CLIENTS, type SwitchRequest } from './switch.ts';
+
+/** How long the source has to answer. It may be off by now, and the call must work without it. */
+const SOURCE_MS = 3_000;
 
 /** The obstacles that may be gone by the time that the mirrors have caught up. They alone do not end the wait for that. */
 const PASSING = ['transactions-open', 'offsets-pending', 'groups-failed', 'groups-in-both', 'queues-behind', 'schemas-behind'];
@@ -61,4 +67,28 @@ function refusal(obstacles: readonly LinkFinding[]): FlotillaError {
 
 function describeObstacle({ kind, message, subjects }: LinkFinding): string {
   return `${kind}: ${message}${subjects.length === 0 ? '' : ` (${listFew(subjects)})`}`;
+}
+
+/**
+ * Keeps a second `promote` from passing for the real move when the first was a rehearsal that nobody has discarded.
+ *
+ * Refuses a promotion of topics that are all promoted already, if the source has got records for them since.
+ * @throws INVALID_REQUEST, ABORTED.
+ */
+async function refuseStalePromotion(
+  context: LinkContext,
+  running: RunningLink,
+  request: SwitchRequest,
+  signal: AbortSignal,
+): Promise<void> {
+  const only = request.topics.length === 0 ? undefined : new Set(request.topics);
+  const findings = await withTimeout(context.broker.environment, SOURCE_MS, signal, 'asking the source for its ends', (limited) =>
+    running.run(leftoversSync, { purpose: 'check', only, signal: limited }),
+  ).catch((error: unknown) => {
+    if (signal.aborted || !(error instanceof FlotillaError)) throw error;
+    return only === undefined ? running.findings : [];
+  });
+  const left = findings.find(({ kind }) => kind === 'left-at-source');
+  if (left === undefined) return;
+  throw new FlotillaError('INVALID_REQUEST', `The topics were promoted before, so they lack ${listFew(left.subjects)}. ${left.message}`);
 }

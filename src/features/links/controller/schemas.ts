@@ -41,7 +41,7 @@ async function checkUnmirroredSchemas(round: SyncRound, sourceTopicId: string): 
     const left = `The link does not copy ${SCHEMAS_TOPIC}, so the ids in the mirrors' records mean nothing, or other schemas, to the registry here. Keep their consumers on the source's registry.`;
     return [finding('warning', 'schemas-not-copied', left)];
   }
-  // name-clashes.ts reports the copy that another link has promoted.
+  // topics.ts reports the copy that another link has promoted.
   if (own !== undefined && isPromotedCopyOf(own, round.link, SCHEMAS_TOPIC)) return [];
   if (own !== undefined) {
     const advice = `If nothing here needs them, run flotilla config set cluster flotilla.unprotected.topics=${SCHEMAS_TOPIC} and delete that topic. Otherwise add !${SCHEMAS_TOPIC} to auto.create.mirror.topics.filters, and keep the source's registry for the mirrors.`;

@@ -5,7 +5,12 @@ import { quoted } from '../../../base/format-value.ts';
 import { errorBody } from '../../../http-server/errors.ts';
 import { type ApiRequest, type ApiSocket, socketEndpoint } from '../endpoint.ts';
 import { parseJson, validateShape } from '../input.ts';
-import { feeds } from './feeds.ts';
+import { tailFeed } from '../records/feed.ts';
+import { clusterFeeds } from './cluster.ts';
+import type { Feed } from './feed.ts';
+
+/** All feeds of `/api/live`. */
+const feeds: readonly Feed[] = [...clusterFeeds, tailFeed];
 
 export const MAX_SUBSCRIPTIONS = 16;
 /** The most subscriptions that a socket may have running, including ended ones whose last message is not written yet. */

@@ -1,20 +1,31 @@
 /** Sends dead letters back. A preview creates a plan, and a run sends exactly the records of that plan. */
+
+import { deadLetterWriterOf, originHeader } from '../../../base/dead-letter-writers.ts';
 import { FlotillaError } from '../../../base/errors.ts';
 import { quoted, shellWord } from '../../../base/format-value.ts';
 import { isTopicName } from '../../../base/group-name.ts';
 import { toFlotillaError } from '../../../broker/operations/failures.ts';
 import type { ConsumerRecord } from '../../../client/index.ts';
 import { HttpError, statusOf } from '../../../http-server/errors.ts';
+import type { RecordHeader } from '../../../record/types.ts';
 import { writeCursor } from './cursor.ts';
+import { bufferOf } from './decoding.ts';
 import { resolveExtent, type Span, spansAhead } from './extent.ts';
 import type { Gateway } from './gateway.ts';
 import { Matcher } from './matcher.ts';
-import { type Origin, originOf } from './origin.ts';
 import { type Plan, readPlan, writePlan } from './redrive-plan.ts';
 import { Scan } from './scan.ts';
 import { within } from './search.ts';
 import { inRounds, outcomeUnknown, senderOf } from './sender.ts';
 import { MAX_SEARCH_BYTES, type RedrivePreview, type RedriveProgress, type RedriveRequest, type RedriveResponse } from './shapes.ts';
+
+/** The topic and partition that a dead letter came from. */
+interface Origin {
+  readonly topic: string;
+  readonly partition: number | undefined;
+  /** The original topic's id, as 32 hex digits. Only Flotilla's SDK and workers write it. */
+  readonly topicId?: string | undefined;
+}
 
 const PREVIEW_MS = 20_000;
 const SAMPLE_RECORDS = 10;
@@ -225,4 +236,21 @@ class RedriveExecution {
 
 function positionKeyOf({ partition, offset }: ConsumerRecord): string {
   return `${partition}-${offset}`;
+}
+
+/**
+ * Finds a dead letter's origin from the headers that this SDK, Kafka Connect and Spring write.
+ *
+ * Reads a dead letter's original topic and partition from its headers.
+ */
+function originOf(headers: readonly RecordHeader[]): Origin | undefined {
+  const writer = deadLetterWriterOf(headers);
+  if (writer === undefined) return undefined;
+  const bytesOf = (name: string) => bufferOf(originHeader(writer, headers, name)?.value ?? new Uint8Array());
+  const topic = bytesOf(writer.topic).toString();
+  if (!isTopicName(topic)) return undefined;
+  const bytes = bytesOf(writer.partition);
+  if (writer.isBinary) return { topic, partition: bytes.length === 4 ? bytes.readUInt32BE() : undefined };
+  const topicId = writer.topicId && bytesOf(writer.topicId).toString();
+  return { topic, topicId: topicId || undefined, partition: /^\d{1,9}$/.test(bytes.toString()) ? Number(bytes.toString()) : undefined };
 }

@@ -1,5 +1,8 @@
 /** Reads the `after` of change events into the columns of a captured table. A value that cannot be read is reported, and becomes null. */
+
+import { isSameBytes } from '../../../base/bytes.ts';
 import { Mismatch } from '../../../schema/mismatch.ts';
+import { utf8Bytes } from '../../../values/primitives.ts';
 import { isReserved } from '../../catalog/source.ts';
 import { RowError } from '../../errors.ts';
 import { type Column, heldTime, type SqlType, type Struct, type StructType, type Value } from '../../types.ts';
@@ -11,7 +14,14 @@ import { guessedObjectScanner } from '../json-guessed.ts';
 import { GIVE_UP, type JsonInput, LETTER_N } from '../json-input.ts';
 import { ObjectScanner, type Scan, scannerOf } from '../json-scanner.ts';
 import { type GuessContext, mayUse } from '../layout.ts';
-import { isPlaceholder } from './placeholder.ts';
+
+const TEXT = '__debezium_unavailable_value';
+const BYTES = utf8Bytes(TEXT);
+/** The placeholder in an array of UUIDs, which is the name-based UUID of its bytes. */
+const UUID = 'b68a35a7-17ad-35b3-af2a-ae46edb4545a';
+const TEXTS = [TEXT, UUID, BYTES.toBase64(), BYTES.toHex(), JSON.stringify({ [TEXT]: TEXT })];
+/** A column whose type could not be guessed holds each string as JSON. */
+const SPELLINGS: readonly string[] = [...TEXTS, ...TEXTS.map((text) => JSON.stringify(text))];
 
 /** Reads the JSON object at the input into `row`, starting at `at`. */
 export type RowScanner = (input: JsonInput, row: Value[], at: number) => void;
@@ -158,4 +168,20 @@ function storedTypeIn({ fields }: StructType, { spelling }: NeededColumn): Store
 /** Whether JSON values of this type mean the same with and without a schema. */
 function isPlain(type: SqlType): boolean {
   return type.kind === 'ARRAY' ? isPlain(type.element) : PLAIN_KINDS.includes(type.kind) && heldTime(type) === undefined;
+}
+
+/**
+ * Recognizes Debezium's default placeholder. PostgreSQL does not send a large (TOAST) value that an update left unchanged, so change
+ * capture writes a placeholder of the column's type instead.
+ *
+ * Whether a column's value, as its record stores it, is the placeholder.
+ */
+function isPlaceholder(value: Value): boolean {
+  if (typeof value === 'string') return value.length >= TEXT.length && SPELLINGS.includes(value);
+  if (value instanceof Uint8Array) return isSameBytes(value, BYTES);
+  if (value instanceof Map) return value.get(TEXT) === TEXT;
+  if (!Array.isArray(value)) return false;
+  if (value.length === 1) return isPlaceholder(value[0] as Value);
+  // An array of numbers has one item for each byte.
+  return value.length === BYTES.length && value.every((item, at) => item === BYTES[at]);
 }

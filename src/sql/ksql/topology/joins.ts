@@ -4,9 +4,11 @@ import { type Join, joinStreams, joinTable, joinTables } from '../../../streams/
 import { toTable } from '../../../streams/dsl/stateful.ts';
 import { toStream } from '../../../streams/dsl/stateless.ts';
 import { repartition } from '../../../streams/dsl/topics.ts';
+import { LatestTable } from '../../../streams/operators/table.ts';
 import { computedKeys, type KeyFormat, type Windowed, windowedKeys } from '../../../streams/state/keys.ts';
+import { type DueEntry, TimeQueue } from '../../../streams/state/time-queue.ts';
 import { structuredValues as values } from '../../../streams/state/values.ts';
-import { withKey } from '../../../streams/topology/item.ts';
+import { type Item, itemOf, NO_HEADERS, withKey } from '../../../streams/topology/item.ts';
 import type { Operator, Step } from '../../../streams/topology/node.ts';
 import { RowError } from '../../errors.ts';
 import { compileKey, compileRow } from '../../execution/evaluation.ts';
@@ -19,7 +21,6 @@ import { dialectOfPlan, type JoinSide, type JoinStep } from '../plan/steps.ts';
 import type { BuildContext, BuiltStep } from './context.ts';
 import { withLoadedVersions } from './loaded-rows.ts';
 import { addStreamNode } from './stateless.ts';
-import { toWindowCopy } from './window-copy.ts';
 
 const NULL_KEYS_MEET =
   'Both sides of a FULL JOIN have this key, which holds a null. They do not match, but the result has only one row for each key. Filter them out in a subquery, or write CREATE MATERIALIZED VIEW.';
@@ -144,5 +145,48 @@ function keyConversion({ runtime }: BuildContext, converted: JoinSide['converted
     if (isNullGroup(windowed?.key ?? key)) return key;
     const inner = keyOfValues(valuesOf([...valuesOfKey(windowed === undefined ? (key as Value) : windowed.key, converted.length)]));
     return windowed === undefined || inner === null ? inner : { ...windowed, key: inner };
+  };
+}
+
+/**
+ * Stores the rows of a windowed table after it was repartitioned for a join. A timer queue named `windows` schedules each row's expiry.
+ *
+ * Adds the node that stores a repartitioned copy of a windowed table. Its state store has the same layout as the store of `toTable`, so a
+ * query that CREATE OR REPLACE has changed can continue from either kind of store.
+ */
+function toWindowCopy({ graph, node, keys }: Flow & { keys: KeyFormat }, name: string, keepMs: number): TableFlow {
+  const create = (step: Step) => new WindowCopy(step, keys, keepMs);
+  const time = { canBeLate: true };
+  return { graph, keys, stored: { values }, node: graph.add({ kind: 'table', name, parents: [node], layout: 'table', time, create }) };
+}
+
+/**
+ * A table whose rows expire `keepMs` after the end of their window. Each new row is entered in the expiry queue, and a row that arrives
+ * after its expiry is reported as late.
+ */
+class WindowCopy extends LatestTable {
+  readonly #keepMs: number;
+  readonly #windows: TimeQueue;
+
+  constructor(step: Step, keys: KeyFormat, keepMs: number) {
+    super(step, { keys, values });
+    this.#keepMs = keepMs;
+    this.#windows = new TimeQueue(step.store, 'windows');
+  }
+
+  override process(item: Item): void {
+    const dueAt = (item.key as Windowed<unknown>).end + this.#keepMs;
+    if (dueAt <= this.time.value) return void this.step.late(item);
+    if (this.rows.get(item.id as string) === undefined) this.#windows.set(dueAt, item.id as string);
+    super.process(item);
+    this.step.drain();
+  }
+
+  override drain(limit: number): boolean {
+    return this.#windows.drain(this.time.value, limit, this.#leave);
+  }
+
+  readonly #leave = ({ time, tag: id }: DueEntry): void => {
+    this.forget(itemOf(this.shape.keys.keyOf(id), id, null, time, NO_HEADERS, null, 'expiry'));
   };
 }

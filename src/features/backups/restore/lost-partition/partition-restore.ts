@@ -2,25 +2,33 @@
  * Restores a partition that has lost all its replicas from a backup (ADR 13). This chooses and checks the backup, surveys the
  * cluster as for an empty restart, and lets the controller decide. The new replica's broker then downloads the log by itself.
  */
+
+import { must } from '../../../../base/assert.ts';
 import { FlotillaError } from '../../../../base/errors.ts';
+import { many } from '../../../../base/format-value.ts';
 import { formatGroupName } from '../../../../base/group-name.ts';
 import type { ReplicaId } from '../../../../base/ids.ts';
+import { OFFSETS_TOPIC } from '../../../../base/internal-topics.ts';
 import type { Call } from '../../../../broker/operations/call.ts';
 import { operate } from '../../../../broker/operations/cluster/cluster.ts';
 import type { ControllerContext } from '../../../../broker/operations/decisions.ts';
 import type { ClusterContext } from '../../../../broker/operations/other-brokers.ts';
+import { ProducerState } from '../../../../broker/partition/producer-state.ts';
 import type { RestoreReport } from '../../../../contracts/restore.ts';
 import { formatLostRecords, type LostRecords } from '../../../../contracts/tiers.ts';
 import { checkGeneration, checkStuck, findPartition } from '../../../../controller/partition-recovery.ts';
 import { hasHealthyMajority } from '../../../../controller/replica-health.ts';
 import type { RecoverPartition, RestartSurvey } from '../../../../controller/types.ts';
+import { partitionKey } from '../../../../coordinator/group/state/partition-key.ts';
 import type { PartitionImage, TopicImage } from '../../../../metadata/image.ts';
 import { awaitedBackupOf, type PartitionBackup } from '../../../../metadata/restarts.ts';
+import { splitSnapshot } from '../../../../queue/snapshot.ts';
+import type { PartitionId } from '../../backup/format.ts';
 import { backupPartitionKey } from '../../backup/format.ts';
 import { toLostRecords } from '../../backup/verify.ts';
+import type { OpenedBackup } from '../backup-cache.ts';
 import { findPartitionBackup } from './backup-search.ts';
 import { reasonAgainstRestore } from './eligibility.ts';
-import { describeDifferences } from './notes.ts';
 import { type SurveyContext, surveyPartition } from './restart-survey.ts';
 
 /** The most ranges of unreadable records that a refusal lists. */
@@ -143,4 +151,34 @@ function reportOf(
     lost: [],
     isRepeat: false,
   };
+}
+
+/**
+ * Tells an operator how a partition that is restored alone differs from the one that was lost, besides its lost offsets.
+ *
+ * Returns the differences as sentences. `id` names the partition in the backup. @throws The errors of Bucket.
+ */
+async function describeDifferences({ backup, commits }: OpenedBackup, id: PartitionId, signal: AbortSignal): Promise<string[]> {
+  if (backup.image.topics.get(id.topicId)?.name === OFFSETS_TOPIC)
+    return [
+      'The groups that it coordinates go back to their offsets in the backup, and read again what they have read since.',
+      'Streams and queries may count those records twice. Groups that began after the backup start as new groups do.',
+    ];
+  const stored = must(await backup.partition(id, signal), 'the backup has the partition');
+  const { producers, queues } = splitSnapshot(await backup.state(stored, signal));
+  const open = ProducerState.decode(producers, stored.nextOffset).transactions?.openTransactions() ?? [];
+  const key = partitionKey(id.topicId, id.partition);
+  const undecided = open.filter(({ producerId }) => stored.stale !== undefined || !commits.get(producerId)?.partitions.has(key));
+  const notes: string[] = [];
+  if (undecided.length > 0) {
+    const transactions = many(undecided.length, 'transaction');
+    const firstOffset = Math.min(...undecided.map((transaction) => transaction.firstOffset));
+    notes.push(
+      `The backup does not tell the outcome of ${transactions}, from offset ${firstOffset} on. Those records count as aborted here, even if they were committed in other partitions later.`,
+    );
+  }
+  if (queues !== undefined && queues.groups.size > 0) notes.push('Queues deliver again the jobs that they finished after the backup.');
+  if (queues?.schedules !== undefined && queues.schedules.byName.size > 0)
+    notes.push("The topic's schedules are those of the backup, and are paused. Check them, and run flotilla schedule resume TOPIC NAME.");
+  return notes;
 }
