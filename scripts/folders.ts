@@ -63,7 +63,7 @@ export const FOLDERS: readonly (readonly [name: string, job: string, mayImport: 
   [
     'http',
     "Probes, the REST API, the registry's endpoints and the console's files",
-    'base contracts security record schema values registry platform port http-server rpc/types metadata controller broker features client admin',
+    'base contracts security gen record schema values registry platform port http-server rpc/types metadata controller broker features client admin',
   ],
   [
     'connect',

@@ -2,7 +2,6 @@
 
 import type { ByteReader, ByteWriter } from '../rsm/codec.ts';
 import { ids, names, type RecordOf, record, struct, type ValueOf, varint } from '../rsm/layout.ts';
-import { disk } from './field-layouts.ts';
 import { backupName } from './restores.ts';
 
 /** How a checkpoint marks the way in which a partition was recovered. */
@@ -49,7 +48,8 @@ const newGroup = {
   partition: varint,
   /** The image's nextReplicaId. */
   replicaId: ids.replica,
-  ...disk.fields,
+  brokerId: ids.broker,
+  directoryId: ids.directory,
   leaderEpoch: varint,
   atMs: varint,
   restart: newLog,

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { compareGroupNames, formatGroupName, parseGroupName } from '../../src/base/group-name.ts';
+import { refusal } from '../refusal.ts';
 
 describe('a Raft group name', () => {
   it.each(['metadata', 'orders/0', 'metadata/0', 'a.b_c-d/2147483647', `${'x'.repeat(249)}/7`])('%j is parsed and formatted', (text) => {
@@ -9,9 +10,7 @@ describe('a Raft group name', () => {
   it.each(['', 'orders', 'orders/', '/0', 'orders/-1', 'orders/1.5', 'orders/x', 'a/b/0', 'orders/0.1', ' orders/0', 'Metadata', 'ä/0'])(
     '%j is rejected',
     (text) => {
-      expect(() => parseGroupName(text)).toThrow(
-        expect.objectContaining({ code: 'INVALID_REQUEST', message: expect.stringContaining('TOPIC/PARTITION') }),
-      );
+      expect(() => parseGroupName(text)).toThrow(refusal('INVALID_REQUEST', 'TOPIC/PARTITION'));
     },
   );
 

@@ -4,6 +4,7 @@ import { FlotillaError } from '../../src/base/errors.ts';
 import { errorToWire, operationFromWire, replicaFromWire } from '../../src/controller/wire.ts';
 import { ChangeBrokerStateSchema, OperateRequestSchema } from '../../src/gen/flotilla/v1/admin_pb.ts';
 import { ReplicaIdentitySchema } from '../../src/gen/flotilla/v1/controller_pb.ts';
+import { refusal } from '../refusal.ts';
 
 describe('an error on the wire', () => {
   const leader = { brokerId: 2, address: 'b:1', leaderEpoch: 7 };
@@ -25,10 +26,7 @@ describe('an error on the wire', () => {
 describe('a request from another release', () => {
   test('is refused with advice if the operation is unknown', () => {
     expect(() => operationFromWire(create(OperateRequestSchema))).toThrow(
-      expect.objectContaining({
-        code: 'UNSUPPORTED_VERSION',
-        message: expect.stringMatching(/does not support that operation\. Use a newer broker, or upgrade/),
-      }),
+      refusal('UNSUPPORTED_VERSION', /does not support that operation\. Use a newer broker, or upgrade/),
     );
   });
 

@@ -1,9 +1,11 @@
 /** Tests the SDK against three broker processes, with real gRPC, real codecs and a real clock. */
+
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Client, type Consumer, type ConsumerRecord, connect, OffsetOutOfRangeError } from '../../src/client/index.ts';
 import type { CompressionName } from '../../src/record/types.ts';
 import { DevCluster } from '../dev-cluster.ts';
 import { run, until } from '../processes.ts';
+import { rejectionCodeOf } from '../refusal.ts';
 
 let cluster: DevCluster;
 let client: Client;
@@ -23,8 +25,8 @@ async function createTopic(partitions = 1): Promise<string> {
   const name = `sdk-${++topics}`;
   // On a busy machine a broker may miss heartbeats, and is then considered dead until its next one.
   await until(async () => {
-    const code = await codeOf(client.admin.createTopic({ name, partitions, replicas: 3 }));
-    if (code === 'resolved') return true;
+    const code = await rejectionCodeOf(client.admin.createTopic({ name, partitions, replicas: 3 }));
+    if (code === 'none') return true;
     expect(code).toBe('INVALID_REPLICATION_FACTOR');
     return false;
   });
@@ -44,11 +46,6 @@ async function readAll(topic: string, count: number, from: Client = client): Pro
 
 const textOf = ({ value }: Pick<ConsumerRecord, 'value'>) => (value === null ? null : Buffer.from(value).toString());
 const flotilla = (argv: readonly string[], stdin = '') => run(argv, { bootstrap: cluster.bootstrap, stdin });
-const codeOf = (promise: Promise<unknown>) =>
-  promise.then(
-    () => 'resolved',
-    (error: { code: string }) => error.code,
-  );
 
 describe('compression', () => {
   const line = 'the same words again and again, the same words again and again, ';
@@ -208,14 +205,14 @@ describe('a consumer', () => {
     const topic = await createTopic();
     const stop = new AbortController();
     const consumer = client.consumer({ topics: [topic], signal: stop.signal });
-    const reading = codeOf(take(consumer, 1));
+    const reading = rejectionCodeOf(take(consumer, 1));
     const unknown = client.producer().send('no-such-topic', { value: 'x' }, { signal: stop.signal });
-    const aborted = codeOf(unknown);
+    const aborted = rejectionCodeOf(unknown);
     stop.abort();
     expect(await reading).toBe('ABORTED');
     expect(await aborted).toBe('ABORTED');
-    expect(await codeOf(client.admin.listTopics({ signal: AbortSignal.abort() }))).toBe('ABORTED');
-    expect(await codeOf(connect({ bootstrap: cluster.bootstrap, signal: AbortSignal.abort() }))).toBe('ABORTED');
+    expect(await rejectionCodeOf(client.admin.listTopics({ signal: AbortSignal.abort() }))).toBe('ABORTED');
+    expect(await rejectionCodeOf(connect({ bootstrap: cluster.bootstrap, signal: AbortSignal.abort() }))).toBe('ABORTED');
   });
 });
 
@@ -234,7 +231,7 @@ describe('a topic that is deleted and created again', () => {
     const acknowledged = await send('new 0');
     expect(acknowledged.offset).toBe(0);
     for (let at = 1; at < 9; at++) await send(`new ${at}`);
-    expect(await codeOf(send('nowhere', 2))).toBe('UNKNOWN_TOPIC_OR_PARTITION');
+    expect(await rejectionCodeOf(send('nowhere', 2))).toBe('UNKNOWN_TOPIC_OR_PARTITION');
 
     await expect(take(told, 1)).rejects.toThrow(OffsetOutOfRangeError);
     expect((await take(follows, 9)).map(textOf)).toEqual(Array.from({ length: 9 }, (_, at) => `new ${at}`));
@@ -248,7 +245,7 @@ describe('a topic that is deleted and created again', () => {
     await using consumer = client.consumer({ topics: [topic], from: 'beginning' });
     await take(consumer, 1);
     await client.admin.deleteTopic(topic);
-    const failures = [take(consumer, 1), producer.send(topic, { value: 'b' })].map(codeOf);
+    const failures = [take(consumer, 1), producer.send(topic, { value: 'b' })].map(rejectionCodeOf);
     expect(await Promise.all(failures)).toEqual(['UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_OR_PARTITION']);
   }, 30_000);
 });
@@ -276,7 +273,7 @@ describe('closing a client', () => {
     await take(consumer, 1);
     const reading = take(consumer, 1);
     for (const broker of [1, 2, 3]) cluster.signal(broker, 'SIGKILL');
-    const lost = codeOf(producer.send(topic, { value: 'b' }));
+    const lost = rejectionCodeOf(producer.send(topic, { value: 'b' }));
     await mine.close({ deadlineMs: 1_000 });
     // The record was not left to its own timeout. producer.test.ts checks the exact deadline, in virtual time.
     expect(await lost).toBe('CLOSED');

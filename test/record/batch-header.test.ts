@@ -15,6 +15,7 @@ import {
   storedCrc,
   validateBatch,
 } from '../../src/record/batch.ts';
+import { refusal } from '../refusal.ts';
 import { buildBatch, forged, MAX_BYTES, sampleBatch } from './fixtures.ts';
 
 /** Reads each field according to the table in Kafka's protocol guide. */
@@ -68,7 +69,7 @@ describe('the header of a batch', () => {
 
   test('that is incomplete or of another version is refused, and the error says what was found', () => {
     const batch = sampleBatch();
-    const corrupt = (message: string) => expect.objectContaining({ code: 'CORRUPT_MESSAGE', message: expect.stringContaining(message) });
+    const corrupt = (message: string) => refusal('CORRUPT_MESSAGE', message);
     expect(() => readBatchHeader(batch.subarray(0, 60))).toThrow(corrupt('a batch header takes 61 bytes, but only 60 are left'));
     expect(() => readBatchHeader(batch, batch.length - 60)).toThrow(corrupt('a batch header takes 61 bytes, but only 60 are left'));
     expect(readBatchHeader(batch.subarray(0, 61)).recordCount).toBe(3);
@@ -123,7 +124,7 @@ describe('stamping changes only the given fields and keeps the checksum valid', 
 
 describe('a batch from a producer', () => {
   const validate = (batch: Uint8Array, maxBytes = MAX_BYTES) => validateBatch(batch, { maxBytes, crc32c });
-  const refused = (code: string, message: string) => expect.objectContaining({ code, message: expect.stringContaining(message) });
+  const refused = (code: string, message: string) => refusal(code, message);
 
   type Change = (view: DataView) => void;
   test.each<[string, Change]>([

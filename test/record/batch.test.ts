@@ -1,6 +1,5 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { FlotillaError } from '../../src/base/errors.ts';
 import { crc32c } from '../../src/platform/crc32c.ts';
 import {
   batchSize,
@@ -15,6 +14,7 @@ import {
   validateBatch,
 } from '../../src/record/batch.ts';
 import { BatchBuilder, recordSizeBound } from '../../src/record/builder.ts';
+import { codeOf } from '../refusal.ts';
 import { buildBatch, compression, forged, MAX_BYTES, plainRecord, sampleBatch, text } from './fixtures.ts';
 
 const limits = { maxBytes: MAX_BYTES, crc32c };
@@ -23,16 +23,6 @@ const decoding = { compression, maxBytes: MAX_BYTES };
 function counts(view: DataView, recordCount: number, lastOffsetDelta: number): void {
   view.setInt32(57, recordCount);
   view.setInt32(23, lastOffsetDelta);
-}
-
-function codeOf(task: () => unknown): string {
-  try {
-    task();
-  } catch (error) {
-    if (error instanceof FlotillaError) return error.code;
-    throw error;
-  }
-  return 'no error';
 }
 
 test('an empty batch covers a range of offsets and has no records', () => {
@@ -208,7 +198,7 @@ describe('a damaged batch', () => {
             decoding,
           ),
         );
-        expect(['no error', 'INVALID_RECORD', 'CORRUPT_MESSAGE', 'UNSUPPORTED_COMPRESSION_TYPE', 'MESSAGE_TOO_LARGE']).toContain(code);
+        expect(['none', 'INVALID_RECORD', 'CORRUPT_MESSAGE', 'UNSUPPORTED_COMPRESSION_TYPE', 'MESSAGE_TOO_LARGE']).toContain(code);
       }
     }
   });
@@ -231,7 +221,7 @@ describe('a damaged batch', () => {
   test('over the limit is MESSAGE_TOO_LARGE', () => {
     const batch = sampleBatch();
     expect(codeOf(() => validateBatch(batch, { ...limits, maxBytes: batch.length - 1 }))).toBe('MESSAGE_TOO_LARGE');
-    expect(codeOf(() => validateBatch(batch, { ...limits, maxBytes: batch.length }))).toBe('no error');
+    expect(codeOf(() => validateBatch(batch, { ...limits, maxBytes: batch.length }))).toBe('none');
   });
 
   const forgeries: [string, string, (view: DataView) => void][] = [

@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { VarintReader, varintSize, varlongSize, writeVarint, writeVarlong } from '../../src/record/varint.ts';
+import { refusal } from '../refusal.ts';
 import { text } from './fixtures.ts';
 
 /** Encodes the value digit by digit, as the Protocol Buffers specification describes. */
@@ -60,7 +61,7 @@ describe('an overlong number', () => {
     ['the largest 64-bit varlong', 'varlong', [0xfe, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01], 'beyond 2^53'],
   ] as const)('is refused as an invalid record if it is %s', (_name, kind, bytes, what) => {
     const read = () => new VarintReader(Uint8Array.from(bytes), 0, bytes.length)[kind]();
-    expect(read).toThrow(expect.objectContaining({ code: 'INVALID_RECORD', message: expect.stringContaining(what) }));
+    expect(read).toThrow(refusal('INVALID_RECORD', what));
   });
 });
 

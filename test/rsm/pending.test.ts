@@ -3,10 +3,11 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { FlotillaError } from '../../src/base/errors.ts';
 import { MAX_PENDING_OPERATIONS, OPERATION_DEADLINE_MS, PendingOperations } from '../../src/rsm/pending.ts';
+import { refusal } from '../refusal.ts';
 import { ManualEnvironment, neverAborted, outcome, settled } from './fakes.ts';
 
 const TERM = 3;
-const refused = expect.objectContaining({ code: 'THROTTLING_QUOTA_EXCEEDED', message: expect.stringMatching(/10000 operations.*Retry/) });
+const refused = refusal('THROTTLING_QUOTA_EXCEEDED', /10000 operations.*Retry/);
 
 const mayCommit = expect.objectContaining({ message: expect.stringMatching(/may still commit/) });
 

@@ -16,7 +16,6 @@ import {
   SwitchReportSchema,
   VerifyReportSchema,
 } from '../../gen/flotilla/v1/link_pb.ts';
-import { plainOf } from '../../rpc/plain.ts';
 import { type CallOptions, callReads, fromWire, shareDeadline, withRetries } from '../cluster/calls.ts';
 import type { Cluster } from '../cluster/cluster.ts';
 import { fetchMetadata } from '../cluster/each-broker.ts';
@@ -24,6 +23,7 @@ import { NO_TOPIC } from '../cluster/metadata-cache.ts';
 import { callback, flag, integer, listOf, nonEmptyText, type OptionReaders, topicName } from '../options/values.ts';
 import { names, readCall, settings } from './input.ts';
 import { type DiscardOptions, type DiscardSteps, discardLink, discardReads } from './link-discard.ts';
+import { plainOf } from './plain.ts';
 import { listRolledBack } from './rolled-back.ts';
 
 /** The default timeout of a call that reads the source cluster. */

@@ -1,9 +1,11 @@
 /** Tests the in-flight accounting of one connection. Every batch that is counted is released again, whatever its outcome. */
+
 import { beforeEach, expect, it } from 'vitest';
 import { type AppendRequest, Appends } from '../../../src/broker/operations/produce/append.ts';
 import type { Partition } from '../../../src/broker/partition/partition.ts';
 import type { AddOrVerifyPartition } from '../../../src/coordinator/transaction/participant.ts';
 import { ANONYMOUS } from '../../../src/security/principal.ts';
+import { rejectionCodeOf } from '../../refusal.ts';
 import { batch, openPartition } from '../batches.ts';
 import { FakeReplica, topicId } from '../fake-replica.ts';
 import { contextOf } from '../handlers.ts';
@@ -21,12 +23,6 @@ beforeEach(async () => {
   fake = new FakeReplica();
   partition = await openPartition(fake, environment);
 });
-
-const codeOf = (promise: Promise<unknown>) =>
-  promise.then(
-    () => 'appended',
-    (error: { code?: string }) => error.code,
-  );
 
 it('counts an appended batch until it is committed', async () => {
   const context = contextOf([partition], environment);
@@ -49,7 +45,7 @@ it('stops counting a batch that is refused, whether at once or by its partition'
     appends.append({ ...request, transactionalId: 'payments', records: batch(1) }),
     appends.append({ ...request, leaderEpoch: 9, records: batch(1) }),
   ];
-  expect(await Promise.all(refused.map(codeOf))).toEqual([
+  expect(await Promise.all(refused.map(rejectionCodeOf))).toEqual([
     'UNKNOWN_TOPIC_OR_PARTITION',
     'UNKNOWN_TOPIC_OR_PARTITION',
     'INVALID_REQUEST',
@@ -69,7 +65,7 @@ it('asks the coordinator about a transactional batch, and counts the batch while
   const appends = new Appends({ ...context, transactions: { ...context.transactions, enlist } }, caller);
   const send = (producerId: number, more: Partial<AppendRequest> = {}) => {
     const records = batch(1, { producer: [producerId, 3, 0], isTransactional: true, value: '.'.repeat(400_000) });
-    return codeOf(appends.append({ ...request, transactionalId: `payments-${producerId}`, records, ...more }));
+    return rejectionCodeOf(appends.append({ ...request, transactionalId: `payments-${producerId}`, records, ...more }));
   };
   const plain = [{ key: null, value: null, headers: [], timestampMs: undefined }];
   expect(await send(1, { records: plain })).toBe('INVALID_REQUEST');
@@ -82,7 +78,7 @@ it('asks the coordinator about a transactional batch, and counts the batch while
   answer.resolve(1);
   await settled();
   fake.commitTo(2);
-  expect(await Promise.all(held)).toEqual(['appended', 'appended']);
+  expect(await Promise.all(held)).toEqual(['none', 'none']);
   expect(context.produceLoad).toMatchObject({ batches: 0, pendingBytes: 0 });
 });
 
@@ -91,7 +87,7 @@ it('does not append a batch that was waiting for its partition when the client d
   const opening = Promise.withResolvers<void>();
   context.assignedReplicas.opening = () => opening.promise;
   const appends = new Appends(context, caller);
-  const waiting = codeOf(appends.append({ ...request, records: batch(1) }));
+  const waiting = rejectionCodeOf(appends.append({ ...request, records: batch(1) }));
   appends.close();
   opening.resolve();
   await settled();

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { BATCHES_PER_PRODUCER, type ProducerBatch, ProducerState } from '../../../src/broker/partition/producer-state.ts';
 import { RECENT_PRODUCERS } from '../../../src/broker/partition/producer-table.ts';
 import { sequenceAfter } from '../../../src/broker/partition/sequences.ts';
+import { codeOf } from '../../refusal.ts';
 
 /** A log of batches from several producers, with the producer state that follows it. */
 class Log {
@@ -61,15 +62,6 @@ class Log {
     return this.batches.findLast((batch) => batch.producerId === producerId);
   }
 }
-
-const codeOf = (run: () => unknown): string => {
-  try {
-    run();
-    return 'none';
-  } catch (error) {
-    return (error as { code: string }).code;
-  }
-};
 
 describe('ProducerState', () => {
   it('answers duplicates of the last five batches with their offset, and older ones with DUPLICATE_SEQUENCE_NUMBER', () => {

@@ -10,6 +10,7 @@ import { fetchHandler, MAX_RESULTS_HELD } from '../../../src/broker/rpc/fetch-st
 import { type FetchRequest, FetchRequestSchema, type FetchResponse } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { applyRecords } from '../../../src/metadata/apply.ts';
 import type { MetadataStore } from '../../../src/metadata/view.ts';
+import { refusal } from '../../refusal.ts';
 import { batch, openPartition } from '../batches.ts';
 import { FakeReplica, topicId } from '../fake-replica.ts';
 import { contextOf, TestStream } from '../handlers.ts';
@@ -296,7 +297,7 @@ describe('the fetch stream', () => {
     const flood = () => {
       for (; asked < 3 * MAX_RESULTS_HELD; asked += set.length) ask({ set });
     };
-    expect(flood).toThrow(expect.objectContaining({ code: 'THROTTLING_QUOTA_EXCEEDED', message: expect.stringMatching(/Read them/) }));
+    expect(flood).toThrow(refusal('THROTTLING_QUOTA_EXCEEDED', /Read them/));
     expect(asked).toBeLessThanOrEqual(MAX_RESULTS_HELD);
   });
 

@@ -1,4 +1,5 @@
 /** Tests calls between brokers through the wire format. A caller gets the same result from any broker. */
+
 import { create, type DescMethod } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import { NotLeaderError } from '../../../src/broker/partition/not-leader.ts';
@@ -11,6 +12,9 @@ import {
   type DescribeTopicResponse,
 } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import type { CallContext, CallOptions, RpcChannel } from '../../../src/rpc/types.ts';
+import { unaryHandler } from '../../../src/rpc/types.ts';
+import { BROKER } from '../../../src/security/principal.ts';
+import { refusal, rejectionCodeOf } from '../../refusal.ts';
 import { ManualEnvironment } from '../manual-environment.ts';
 import { id, type LedHere, oneOfThree } from '../operations/one-of-three.ts';
 
@@ -72,6 +76,29 @@ it("a partition is described the same way by its leader and through another brok
     { error: { leader: { brokerId: 3, address: 'host3:9092', leaderEpoch: 8 } } },
   ]);
   expect(passedOn).toEqual(direct);
+});
+
+it("a call to the broker itself runs its own handler as a broker, within the call's limits", async () => {
+  const environment = new ManualEnvironment();
+  const contexts: CallContext[] = [];
+  const [key, handler] = unaryHandler(Admin.method.deleteRecords, ({ beforeOffset }, context) => {
+    contexts.push(context);
+    const error = beforeOffset === 0n ? { code: 42, message: 'no' } : undefined;
+    const response = create(Admin.method.deleteRecords.output, { logStartOffset: beforeOffset, error });
+    return beforeOffset < 0n ? new Promise(() => {}) : Promise.resolve(response);
+  });
+  const connect = () => expect.unreachable('no connection is needed');
+  const ownService = { unary: new Map([[key, handler]]) };
+  const others = new BrokerChannels({ brokerId: id(1), environment, connect, ownService, addressOf: String });
+  const call = (beforeOffset: number) => others.deleteRecords(id(1), { topic: 'orders', partition: 0, beforeOffset }, allowance);
+
+  expect(await call(3)).toBe(3);
+  expect(contexts[0]).toMatchObject({ login: { principal: BROKER }, headers: { 'flotilla-forwarded': '1' } });
+  await expect(call(0)).rejects.toEqual(refusal('INVALID_REQUEST', 'no'));
+  const unanswered = rejectionCodeOf(call(-1));
+  await environment.advance(allowance.timeoutMs);
+  expect(await unanswered).toBe('REQUEST_TIMED_OUT');
+  expect(contexts[2]?.signal.aborted).toBe(true);
 });
 
 it('each broker gets one channel, calls are marked as forwarded, and a broker without an address is not called', async () => {

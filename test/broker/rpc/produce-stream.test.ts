@@ -10,6 +10,7 @@ import type { Partition } from '../../../src/broker/partition/partition.ts';
 import { KEEPALIVE_MS, produceHandler } from '../../../src/broker/rpc/produce-stream.ts';
 import { Acks, type ProduceRequest, ProduceRequestSchema, type ProduceResponse } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { decodeBatch, readBatchHeader } from '../../../src/record/batch.ts';
+import { refusal } from '../../refusal.ts';
 import { batch, openPartition } from '../batches.ts';
 import { FakeReplica, topicId } from '../fake-replica.ts';
 import { contextOf, TestStream } from '../handlers.ts';
@@ -246,7 +247,7 @@ describe('the produce stream', () => {
     const flood = () => {
       for (; sent < 3 * MAX_BATCHES_HELD; sent += many.batches.length) stream.receiver.message(many);
     };
-    expect(flood).toThrow(expect.objectContaining({ code: 'THROTTLING_QUOTA_EXCEEDED', message: expect.stringMatching(/Read them/) }));
+    expect(flood).toThrow(refusal('THROTTLING_QUOTA_EXCEEDED', /Read them/));
     expect(sent).toBeLessThanOrEqual(MAX_BATCHES_HELD);
   });
 

@@ -7,6 +7,7 @@ import { CHAIN_START } from '../../../src/entry/chain.ts';
 import { decodeEntry, entryOf, entrySize, makeEntry } from '../../../src/entry/codec.ts';
 import { decodeConfiguration, encodeConfiguration, membersOf, proposalOf } from '../../../src/entry/configuration.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryKind } from '../../../src/entry/entry.ts';
+import { refusal } from '../../refusal.ts';
 
 const ascii = (text: string) => Uint8Array.from(text, (char) => char.charCodeAt(0));
 const hex = (bytes: Uint8Array) => Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join('');
@@ -90,15 +91,13 @@ describe('entry codec', () => {
       const bytes = stored(entry);
       bytes[at] = value;
       writeInt32(bytes, 0, crc32(bytes, 4, ENTRY_HEADER_BYTES));
-      const newer = expect.objectContaining({ code: 'UNSUPPORTED_VERSION', message: expect.stringMatching(/newer release\. Upgrade/) });
+      const newer = refusal('UNSUPPORTED_VERSION', /newer release\. Upgrade/);
       expect(() => decodeEntry(bytes, 0)).toThrow(newer);
     }
     const beyond = stored(entry);
     beyond[8] = 0xff;
     writeInt32(beyond, 0, crc32(beyond, 4, ENTRY_HEADER_BYTES));
-    expect(() => decodeEntry(beyond, 0)).toThrow(
-      expect.objectContaining({ code: 'CORRUPT_MESSAGE', message: expect.stringMatching(/byte 8 .*2\^53/) }),
-    );
+    expect(() => decodeEntry(beyond, 0)).toThrow(refusal('CORRUPT_MESSAGE', /byte 8 .*2\^53/));
   });
 
   test("a leader's entry continues the offsets of the previous entry", () => {
@@ -178,9 +177,7 @@ describe('configuration codec', () => {
   test('allows at most 255 members of one kind', () => {
     const many = (count: number) => ({ voters: new Array(count).fill(one), outgoing: [], learners: [] });
     expect(membersOf(decodeConfiguration(encodeConfiguration(many(255))))).toHaveLength(255);
-    expect(() => encodeConfiguration(many(256))).toThrow(
-      expect.objectContaining({ code: 'INVALID_REQUEST', message: expect.stringMatching(/at most 255/) }),
-    );
+    expect(() => encodeConfiguration(many(256))).toThrow(refusal('INVALID_REQUEST', /at most 255/));
   });
 
   test('a configuration from a newer release is distinguished from corruption', () => {

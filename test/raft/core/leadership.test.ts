@@ -1,5 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { ReplicaId } from '../../../src/base/ids.ts';
+import { refusal } from '../../refusal.ts';
 import { memberOf } from '../../sim/core/simulated-replica.ts';
 import { OneCore, proposalOfBytes, sent } from './one-core.ts';
 
@@ -241,7 +242,7 @@ describe('reads', () => {
       expect(beat(one, 2, ++round).readStates).toHaveLength(most / 2);
     }
     for (let i = 0; i < most; i++) one.core.readIndex(i);
-    const refused = expect.objectContaining({ code: 'THROTTLING_QUOTA_EXCEEDED', message: expect.stringMatching(/Try again/) });
+    const refused = refusal('THROTTLING_QUOTA_EXCEEDED', /Try again/);
     expect(() => one.core.readIndex(0)).toThrow(refused);
   });
 });

@@ -4,6 +4,7 @@ import type { BrokerId, DirectoryId, ReplicaId } from '../../../src/base/ids.ts'
 import { entryOf } from '../../../src/entry/codec.ts';
 import type { Configuration, Member } from '../../../src/entry/types.ts';
 import { enter, isJoint, isVoter, leave, type Members, nextMembers } from '../../../src/raft/core/membership.ts';
+import { refusal } from '../../refusal.ts';
 import { memberOf } from '../../sim/core/simulated-replica.ts';
 import { OneCore, proposalOfBytes, sent } from './one-core.ts';
 
@@ -108,7 +109,7 @@ describe('a leader that changes the members', () => {
     const early = new OneCore();
     early.lead();
     const target = of([1, 2, 3], [4]);
-    const pending = expect.objectContaining({ code: 'REASSIGNMENT_IN_PROGRESS', message: expect.stringMatching(/Retry/) });
+    const pending = refusal('REASSIGNMENT_IN_PROGRESS', /Retry/);
     expect(() => early.core.proposeMembers(target)).toThrow(pending);
     const one = leading();
     expect(one.core.proposeMembers(target)).toBe(2);

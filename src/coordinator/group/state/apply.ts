@@ -8,7 +8,7 @@ import { PersistentMap } from '../../../metadata/persistent-map.ts';
 import { logAfter } from '../offsets/log.ts';
 import { applyTransactionRecord, withoutPending } from '../offsets/pending.ts';
 import { applyShareRecord, type ShareRecord } from '../share/image.ts';
-import { applyStreamsRecord, withoutStreamsMember } from '../streams/image.ts';
+import { applyStreamsRecord, withoutStreamsMember } from '../streams/apply.ts';
 import type { ClassicGeneration, ClassicMember, CommittedOffset, Group, GroupDetails, GroupsDelta, GroupsImage, Member } from './image.ts';
 import { PackedMap } from './packed-map.ts';
 import type { PartitionKey } from './partition-key.ts';

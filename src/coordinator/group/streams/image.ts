@@ -3,11 +3,9 @@
  * tasks. records.ts has the encoding.
  */
 
-import { must, unreachable } from '../../../base/assert.ts';
 import type { TopicId } from '../../../base/ids.ts';
-import { PersistentMap } from '../../../metadata/persistent-map.ts';
+import type { PersistentMap } from '../../../metadata/persistent-map.ts';
 import { layOut, type TopologyLayout } from './layout.ts';
-import type { StreamsRecord } from './records.ts';
 import type { Role, TaskId, Tasks } from './tasks.ts';
 import type { Topology } from './topology.ts';
 
@@ -86,42 +84,6 @@ export interface HeldTask {
 }
 
 export const NOTHING_HELD: TaskHoldings = { epoch: 0, previousEpoch: 0, held: new Map() };
-
-const NEW_GROUP: Omit<StreamsGroup, 'topology'> = {
-  topics: new Map(),
-  standbys: 0,
-  shutdownBy: '',
-  members: PersistentMap.empty(),
-  revision: 0,
-};
-
-export function applyStreamsRecord(before: StreamsGroup | undefined, record: StreamsRecord): StreamsGroup {
-  if (record.type === 'streamsTopology') return revised({ ...NEW_GROUP, ...before, topology: record.topology }, {});
-  const group = must(before, "the record's group has a topology", record.groupId);
-  const withMember = (member: StreamsMember) => revised(group, { members: group.members.with(member.memberId, member) });
-  const memberOf = (memberId: string) => must(group.members.get(memberId), "the record's member exists", memberId);
-  switch (record.type) {
-    case 'streamsGroup':
-      return revised(group, { topics: record.topics, standbys: record.standbys, shutdownBy: record.shutdownBy });
-    case 'streamsMember':
-      return withMember({ ...NOTHING_HELD, target: new Map(), ...group.members.get(record.member.memberId), ...record.member });
-    case 'streamsTarget':
-      return withMember({ ...memberOf(record.memberId), target: record.tasks });
-    case 'streamsHeld':
-      return withMember({ ...memberOf(record.memberId), epoch: record.epoch, previousEpoch: record.previousEpoch, held: record.held });
-    default:
-      return unreachable(record);
-  }
-}
-
-export function withoutStreamsMember(group: StreamsGroup, memberId: string): StreamsGroup {
-  const members = group.members.without(memberId);
-  return revised(group, { members, shutdownBy: members.size > 0 ? group.shutdownBy : '' });
-}
-
-function revised(group: StreamsGroup, change: Partial<StreamsGroup>): StreamsGroup {
-  return { ...group, ...change, revision: (group.revision + 1) % 2 ** 31 };
-}
 
 const layouts = new WeakMap<Topology, { readonly topics: StreamsGroup['topics']; readonly layout: TopologyLayout }>();
 

@@ -35,8 +35,8 @@ export const settings = v.record(v.string(), v.string());
 export const givenSettings = v.record(v.string(), v.pipe(v.union([v.string(), v.number(), v.boolean()]), v.transform(String)));
 
 /**
- * The shape of the plain object that the SDK makes of a message (rpc/plain.ts). `details` gives a field a note, or a narrower shape.
- * A field that it leaves out is described by its type alone.
+ * The shape of the plain object that the SDK makes of a message (client/admin/plain.ts). `details` gives a field a note, or a narrower
+ * shape. A field that it leaves out is described by its type alone.
  */
 export function ofMessage<Plain>(schema: DescMessage, details: { readonly [Key in keyof Plain]?: string | v.GenericSchema } = {}) {
   const entries = schema.fields.map((field) => {

@@ -1,11 +1,12 @@
 /** Members of Kafka's classic protocol and of KIP-848 in one group, request by request. */
+
 import { beforeEach, expect, it, vi } from 'vitest';
-import type { FlotillaError } from '../../../../src/base/errors.ts';
 import type { TopicId } from '../../../../src/base/ids.ts';
 import { readAssignment } from '../../../../src/coordinator/group/classic/consumer-protocol.ts';
 import type { JoinGroupRequest, JoinGroupResult } from '../../../../src/coordinator/group/classic/requests.ts';
 import { resetOffsets } from '../../../../src/coordinator/group/offsets/offsets.ts';
 import { numberOf, partitionKey } from '../../../../src/coordinator/group/state/partition-key.ts';
+import { rejectionCodeOf } from '../../../refusal.ts';
 import { neverAborted } from '../../../rsm/fakes.ts';
 import { details, Topics } from '../fixtures.ts';
 import { consumerAssignment, consumerSubscription } from './consumer-bytes.ts';
@@ -59,12 +60,6 @@ async function consumer(memberId: string): Promise<() => number[]> {
   return () => told;
 }
 
-const codeOf = (asked: Promise<unknown>): Promise<string> =>
-  asked.then(
-    () => 'none',
-    (error: FlotillaError) => error.code,
-  );
-
 async function alone(): Promise<JoinGroupResult> {
   const [a] = (await world.joinAll(says())) as [JoinGroupResult];
   expect(await share(a, { [a.memberId]: [0, 1, 2, 3] })).toEqual([0, 1, 2, 3]);
@@ -81,7 +76,7 @@ it('an unassigned partition is not given to another member until its owner repor
 
   const c = await consumer('c');
   expect(c()).toEqual([]);
-  expect(await codeOf(world.heartbeat(rejoined))).toBe('REBALANCE_IN_PROGRESS');
+  expect(await rejectionCodeOf(world.heartbeat(rejoined))).toBe('REBALANCE_IN_PROGRESS');
   await again(a, 0, 1);
   await turn();
   expect(c().length).toBeGreaterThan(0);
@@ -92,12 +87,12 @@ it('a member that never rejoins is evicted after its rebalance timeout, and lose
   const a = await alone();
   const b = await consumer('b');
   for (let ms = 0; ms < REBALANCE_MS; ms += SESSION_MS / 2) {
-    expect(await codeOf(world.heartbeat(a))).toBe('REBALANCE_IN_PROGRESS');
+    expect(await rejectionCodeOf(world.heartbeat(a))).toBe('REBALANCE_IN_PROGRESS');
     await world.environment.advance(SESSION_MS / 2);
   }
   expect(b()).toEqual([]);
-  expect(await codeOf(world.heartbeat(a))).toBe('ILLEGAL_GENERATION');
-  expect(await codeOf(again(a, 0, 1, 2, 3))).toBe('UNKNOWN_MEMBER_ID');
+  expect(await rejectionCodeOf(world.heartbeat(a))).toBe('ILLEGAL_GENERATION');
+  expect(await rejectionCodeOf(again(a, 0, 1, 2, 3))).toBe('UNKNOWN_MEMBER_ID');
   await world.environment.advance(SESSION_MS);
   await turn();
   expect(b()).toEqual([0, 1, 2, 3]);
@@ -132,14 +127,14 @@ it('the group becomes classic again when the last KIP-848 member leaves, even ac
   await share(joined);
   await world.coordinator.leave(GROUP, 'b');
   await turn();
-  expect(await codeOf(world.heartbeat(joined))).toBe('REBALANCE_IN_PROGRESS');
+  expect(await rejectionCodeOf(world.heartbeat(joined))).toBe('REBALANCE_IN_PROGRESS');
   const all = await again(a, 0, 1);
   expect(all.leader).toBe('');
   expect(await share(all)).toEqual([0, 1, 2, 3]);
   expect(world.phase).toBe('preparing');
   await world.failover();
   expect(world.phase).toBe('preparing');
-  expect(await codeOf(world.heartbeat(all))).toBe('REBALANCE_IN_PROGRESS');
+  expect(await rejectionCodeOf(world.heartbeat(all))).toBe('REBALANCE_IN_PROGRESS');
   const led = await again(a, 0, 1, 2, 3);
   expect(led).toMatchObject({ leader: a.memberId, generation: all.generation + 1 });
   expect(await share(led, { [a.memberId]: [0, 1, 2, 3] })).toEqual([0, 1, 2, 3]);
@@ -154,7 +149,7 @@ it('resetting offsets makes classic members rejoin', async () => {
     records: resetOffsets(image, { groupId: GROUP, offsets: new Map(), evict: true }, 0),
     response: undefined,
   }));
-  expect(await codeOf(world.heartbeat(joined))).toBe('ILLEGAL_GENERATION');
+  expect(await rejectionCodeOf(world.heartbeat(joined))).toBe('ILLEGAL_GENERATION');
   expect(await share(await again(a))).toHaveLength(2);
 });
 
@@ -166,7 +161,7 @@ it('a KIP-848 member cannot join a classic group whose assignments have user dat
   const { memberId, generation, protocolType, protocol } = a;
   const asked = { memberId, instanceId: '', generation, protocolType, protocol, assignments: new Map([[memberId, withData]]) };
   await world.coordinator.classic.sync(GROUP, asked, neverAborted);
-  expect(await codeOf(consumer('b'))).toBe('GROUP_ID_NOT_FOUND');
+  expect(await rejectionCodeOf(consumer('b'))).toBe('GROUP_ID_NOT_FOUND');
   await world.heartbeat(a);
 });
 
@@ -176,7 +171,7 @@ it('a new coordinator does not send a classic member an assignment without a top
   const joined = await again(a);
   const { store } = world.topics;
   const stale = vi.spyOn(store, 'image', 'get').mockReturnValue(new Topics().store.image);
-  expect(await codeOf(share(joined))).toBe('REBALANCE_IN_PROGRESS');
+  expect(await rejectionCodeOf(share(joined))).toBe('REBALANCE_IN_PROGRESS');
   stale.mockRestore();
   expect(await share(joined)).toHaveLength(2);
 });
@@ -184,7 +179,7 @@ it('a new coordinator does not send a classic member an assignment without a top
 it('a policy that refuses upgrades keeps KIP-848 members out until the classic members have left', async () => {
   world.settings = { ...world.settings, refusesUpgrade: true };
   const a = await alone();
-  expect(await codeOf(consumer('b'))).toBe('GROUP_ID_NOT_FOUND');
+  expect(await rejectionCodeOf(consumer('b'))).toBe('GROUP_ID_NOT_FOUND');
   await world.coordinator.classic.leave(GROUP, [{ memberId: a.memberId, instanceId: '' }]);
   expect((await consumer('b'))()).toEqual([0, 1, 2, 3]);
 });
@@ -198,5 +193,5 @@ it('a policy that refuses downgrades lets the coordinator go on assigning to the
   await turn();
   const all = await again(a, 0, 1);
   expect(await share(all)).toEqual([0, 1, 2, 3]);
-  expect([world.phase, await codeOf(world.heartbeat(all))]).toEqual(['none', 'none']);
+  expect([world.phase, await rejectionCodeOf(world.heartbeat(all))]).toEqual(['none', 'none']);
 });

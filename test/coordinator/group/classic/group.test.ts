@@ -1,9 +1,11 @@
 /** Tests groups of Kafka's classic protocol, from JoinGroup to LeaveGroup, with a coordinator whose log the test controls. */
+
 import { beforeEach, describe, expect, it, test } from 'vitest';
 import { FlotillaError } from '../../../../src/base/errors.ts';
 import { MAX_PENDING_MEMBERS, NEW_MEMBER_MS } from '../../../../src/coordinator/group/classic/group.ts';
 import { type JoinGroupResult, MemberIdRequiredError } from '../../../../src/coordinator/group/classic/requests.ts';
 import { MAX_GROUP_BYTES } from '../../../../src/coordinator/group/classic/roster.ts';
+import { rejectionCodeOf } from '../../../refusal.ts';
 import { outcome, settled } from '../../../rsm/fakes.ts';
 import { details } from '../fixtures.ts';
 import { bytes, ClassicWorld, GROUP, REBALANCE_MS, SESSION_MS, textOf } from './world.ts';
@@ -14,11 +16,6 @@ beforeEach(async () => {
 });
 
 const protocols = (...names: readonly string[]) => names.map((name) => ({ name, metadata: bytes(`${name} of it`) }));
-const codeOf = (promise: Promise<unknown>) =>
-  promise.then(
-    () => 'none',
-    (error: unknown) => (error instanceof FlotillaError ? error.code : String(error)),
-  );
 /** Joins again with the same request, as a member does when it learns of a rebalance. */
 const again = ({ memberId }: JoinGroupResult, more: Parameters<ClassicWorld['join']>[0] = {}) => world.join({ memberId, ...more });
 
@@ -85,7 +82,7 @@ describe('members that start together', () => {
   it('are refused if they share no protocol with the existing members', async () => {
     await working(1, { protocols: protocols('range') });
     const other = { protocolType: 'connect', protocols: protocols('range') };
-    expect(await codeOf(world.join({ protocols: protocols('sticky') }))).toBe('INCONSISTENT_GROUP_PROTOCOL');
+    expect(await rejectionCodeOf(world.join({ protocols: protocols('sticky') }))).toBe('INCONSISTENT_GROUP_PROTOCOL');
     await expect(world.join(other)).rejects.toThrow(/protocol type consumer and support range\. This member has the type connect/);
   });
 });
@@ -105,7 +102,7 @@ describe('a first join without an id', () => {
 
   it('holds up a rebalance only until its session timeout', async () => {
     const [member] = (await working(1)) as [JoinGroupResult];
-    await codeOf(world.join({ requireKnownMemberId: true }));
+    await rejectionCodeOf(world.join({ requireKnownMemberId: true }));
     const rejoined = outcome(again(member));
     await world.environment.advance(SESSION_MS - 1);
     expect(rejoined.value).toBeUndefined();
@@ -117,9 +114,9 @@ describe('a first join without an id', () => {
     const ids: string[] = [];
     for (let at = 0; at <= MAX_PENDING_MEMBERS; at++)
       ids.push(((await world.join({ requireKnownMemberId: true }).catch((thrown: unknown) => thrown)) as MemberIdRequiredError).memberId);
-    expect(await codeOf(world.join({ memberId: ids[0] as string }))).toBe('UNKNOWN_MEMBER_ID');
+    expect(await rejectionCodeOf(world.join({ memberId: ids[0] as string }))).toBe('UNKNOWN_MEMBER_ID');
     await world.environment.advance(SESSION_MS);
-    expect(await codeOf(world.join({ memberId: ids[1] as string }))).toBe('UNKNOWN_MEMBER_ID');
+    expect(await rejectionCodeOf(world.join({ memberId: ids[1] as string }))).toBe('UNKNOWN_MEMBER_ID');
     expect(world.environment.timers).toBe(0);
   });
 
@@ -137,7 +134,7 @@ describe('a rebalance', () => {
     const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     const third = outcome(world.join());
     await settled();
-    expect(await codeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
+    expect(await rejectionCodeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
     const check = (member: JoinGroupResult) => () => world.coordinator.classic.checkCommit(GROUP, { ...member, instanceId: '' });
     expect(check(a)).not.toThrow();
     const rejoined = [again(a), again(b)];
@@ -150,20 +147,20 @@ describe('a rebalance', () => {
       world.coordinator.classic.checkCommit(GROUP, { ...member, instanceId: '', isTransactional: true });
     expect(inTransaction(members[0] as JoinGroupResult)).not.toThrow();
     expect(inTransaction(a)).toThrow(/is at generation 2, not 1/);
-    expect(await codeOf(world.heartbeat(members[0] as JoinGroupResult))).toBe('none');
-    expect(await codeOf(world.sync(a))).toBe('ILLEGAL_GENERATION');
+    expect(await rejectionCodeOf(world.heartbeat(members[0] as JoinGroupResult))).toBe('none');
+    expect(await rejectionCodeOf(world.sync(a))).toBe('ILLEGAL_GENERATION');
   });
 
   it('drops members that do not rejoin within the longest rebalance timeout', async () => {
     const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     const rejoined = outcome(again(a));
     for (let left = REBALANCE_MS; left > 0; left -= 5_000) {
-      expect(await codeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
+      expect(await rejectionCodeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
       expect(rejoined.value).toBeUndefined();
       await world.environment.advance(5_000);
     }
     expect((rejoined.value as JoinGroupResult).members).toHaveLength(1);
-    expect(await codeOf(world.heartbeat(b))).toBe('UNKNOWN_MEMBER_ID');
+    expect(await rejectionCodeOf(world.heartbeat(b))).toBe('UNKNOWN_MEMBER_ID');
     await world.failover();
     expect(world.coordinator.classic.size(GROUP)).toBe(1);
   });
@@ -187,14 +184,14 @@ describe('a rebalance', () => {
     outcome(world.join());
     await settled();
     expect(waiting.code).toBe('REBALANCE_IN_PROGRESS');
-    expect(await codeOf(world.sync(a, { [a.memberId]: 'late' }))).toBe('REBALANCE_IN_PROGRESS');
+    expect(await rejectionCodeOf(world.sync(a, { [a.memberId]: 'late' }))).toBe('REBALANCE_IN_PROGRESS');
   });
 
   it('continues without a leader that never assigns', async () => {
     const [a, b] = (await world.joinAll({}, {})) as [JoinGroupResult, JoinGroupResult];
     const waiting = outcome(world.sync(b));
     for (let left = REBALANCE_MS; left > 0; left -= 5_000) {
-      expect(await codeOf(world.heartbeat(a))).toBe('none');
+      expect(await rejectionCodeOf(world.heartbeat(a))).toBe('none');
       await world.environment.advance(5_000);
     }
     expect(waiting.code).toBe('REBALANCE_IN_PROGRESS');
@@ -212,7 +209,7 @@ describe('a rebalance', () => {
     world.log.autoCommit = false;
     const first = world.sync(a, { [a.memberId]: 'first' });
     const second = world.sync(a, { [a.memberId]: 'second' });
-    const replaced = codeOf(first);
+    const replaced = rejectionCodeOf(first);
     world.log.autoCommit = true;
     world.log.commit();
     expect([await replaced, textOf((await second).assignment)]).toEqual(['REBALANCE_IN_PROGRESS', 'first']);
@@ -224,7 +221,7 @@ describe('a rebalance', () => {
 test('an assignment that commits late is not used in the next generation', async () => {
   const [a] = (await world.joinAll({})) as [JoinGroupResult];
   world.log.autoCommit = false;
-  const late = codeOf(world.sync(a, { [a.memberId]: 'late' }));
+  const late = rejectionCodeOf(world.sync(a, { [a.memberId]: 'late' }));
   const next = again(a, { protocols: protocols('range') });
   await settled();
   world.log.autoCommit = true;
@@ -236,8 +233,8 @@ describe('a member that leaves or falls silent', () => {
   it('is removed at once when it leaves, and the others must rejoin', async () => {
     const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     await world.coordinator.classic.leave(GROUP, [{ memberId: a.memberId, instanceId: '' }]);
-    expect(await codeOf(world.heartbeat(a))).toBe('UNKNOWN_MEMBER_ID');
-    expect(await codeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
+    expect(await rejectionCodeOf(world.heartbeat(a))).toBe('UNKNOWN_MEMBER_ID');
+    expect(await rejectionCodeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
     expect(await again(b)).toMatchObject({ generation: 2, leader: b.memberId });
   });
 
@@ -246,8 +243,8 @@ describe('a member that leaves or falls silent', () => {
     await world.environment.advance(SESSION_MS - 1);
     await world.heartbeat(b);
     await world.environment.advance(1);
-    expect(await codeOf(world.heartbeat(a))).toBe('UNKNOWN_MEMBER_ID');
-    expect(await codeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
+    expect(await rejectionCodeOf(world.heartbeat(a))).toBe('UNKNOWN_MEMBER_ID');
+    expect(await rejectionCodeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
   });
 
   test('can leave in a batch, by member id or instance id, and gets its own result', async () => {
@@ -285,7 +282,7 @@ describe('a member that leaves or falls silent', () => {
   test('is removed if its connection ends during its first join, because it may not know its id', async () => {
     const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     const connection = new AbortController();
-    const gone = codeOf(world.join({}, connection.signal));
+    const gone = rejectionCodeOf(world.join({}, connection.signal));
     await settled();
     const rejoined = again(a);
     connection.abort();
@@ -297,7 +294,7 @@ describe('a member that leaves or falls silent', () => {
   test('has its session timeout to return if its connection ends while it rejoins', async () => {
     const [a, b] = (await working(2)) as [JoinGroupResult, JoinGroupResult];
     const connection = new AbortController();
-    const gone = codeOf(world.join({ memberId: a.memberId }, connection.signal));
+    const gone = rejectionCodeOf(world.join({ memberId: a.memberId }, connection.signal));
     await world.environment.advance(5_000);
     connection.abort();
     expect(await gone).toBe('ABORTED');
@@ -313,7 +310,7 @@ describe('a member that leaves or falls silent', () => {
     const [a] = (await working(1, { rebalanceTimeoutMs: 2 * NEW_MEMBER_MS })) as [JoinGroupResult];
     const joining = outcome(world.join());
     for (let left = NEW_MEMBER_MS; left > 0; left -= 5_000) {
-      await codeOf(world.heartbeat(a));
+      await rejectionCodeOf(world.heartbeat(a));
       await world.environment.advance(5_000);
     }
     expect(joining.code).toBe('UNKNOWN_MEMBER_ID');
@@ -330,13 +327,13 @@ describe('a static member', () => {
     expect(returned.memberId).toMatch(/^j-/);
     expect(returned.memberId).not.toBe(b.memberId);
     expect(textOf((await sync(returned, 'j')).assignment)).toBe('2');
-    expect(await codeOf(world.heartbeat(a, 'i'))).toBe('none');
-    expect(await codeOf(world.heartbeat(b, 'j'))).toBe('FENCED_INSTANCE_ID');
-    expect(await codeOf(world.join({ memberId: b.memberId, instanceId: 'j' }))).toBe('FENCED_INSTANCE_ID');
+    expect(await rejectionCodeOf(world.heartbeat(a, 'i'))).toBe('none');
+    expect(await rejectionCodeOf(world.heartbeat(b, 'j'))).toBe('FENCED_INSTANCE_ID');
+    expect(await rejectionCodeOf(world.join({ memberId: b.memberId, instanceId: 'j' }))).toBe('FENCED_INSTANCE_ID');
     // The same holds at the next coordinator.
     await world.failover();
     expect(textOf((await sync(returned, 'j')).assignment)).toBe('2');
-    expect(await codeOf(world.heartbeat(b, 'j'))).toBe('FENCED_INSTANCE_ID');
+    expect(await rejectionCodeOf(world.heartbeat(b, 'j'))).toBe('FENCED_INSTANCE_ID');
   });
 
   it('that restarts fences the pending request of the old process', async () => {
@@ -367,7 +364,7 @@ describe('a static member', () => {
     await Promise.all([world.sync(a, {}, { instanceId: 'i' }), world.sync(b, {}, { instanceId: 'j' })]);
     const returned = outcome(world.join({ instanceId: 'j', protocols: protocols('sticky') }));
     await settled();
-    expect(await codeOf(world.heartbeat(a, 'i'))).toBe('REBALANCE_IN_PROGRESS');
+    expect(await rejectionCodeOf(world.heartbeat(a, 'i'))).toBe('REBALANCE_IN_PROGRESS');
     expect(await world.join({ memberId: a.memberId, instanceId: 'i', protocols: all })).toMatchObject({
       protocol: 'sticky',
       generation: 2,
@@ -392,7 +389,7 @@ describe('a new coordinator', () => {
     await world.environment.advance(SESSION_MS - 1);
     await world.failover();
     await world.environment.advance(SESSION_MS - 1);
-    expect([await codeOf(world.heartbeat(a)), await codeOf(world.heartbeat(b))]).toEqual(['none', 'none']);
+    expect([await rejectionCodeOf(world.heartbeat(a)), await rejectionCodeOf(world.heartbeat(b))]).toEqual(['none', 'none']);
     expect(textOf((await world.sync(b)).assignment)).toBe(`share of ${b.memberId}`);
     expect(await again(b, { protocols: protocols('range', 'sticky') })).toMatchObject({ generation: 1, leader: a.memberId });
     expect(world.phase).toBe('stable');
@@ -417,7 +414,7 @@ describe('a new coordinator', () => {
     const [a, b] = (await working(3)) as [JoinGroupResult, JoinGroupResult];
     await world.coordinator.classic.leave(GROUP, [{ memberId: a.memberId, instanceId: '' }]);
     await world.failover();
-    expect(await codeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
+    expect(await rejectionCodeOf(world.heartbeat(b))).toBe('REBALANCE_IN_PROGRESS');
     expect(world.coordinator.classic.size(GROUP)).toBe(2);
   });
 
@@ -436,7 +433,7 @@ describe('a new coordinator', () => {
   test('needs only one rebalance after its log refused a write', async () => {
     const [a] = (await world.joinAll({})) as [JoinGroupResult];
     world.log.refusal = new FlotillaError('THROTTLING_QUOTA_EXCEEDED', 'full');
-    expect(await codeOf(world.sync(a, { [a.memberId]: 'lost' }))).toBe('THROTTLING_QUOTA_EXCEEDED');
+    expect(await rejectionCodeOf(world.sync(a, { [a.memberId]: 'lost' }))).toBe('THROTTLING_QUOTA_EXCEEDED');
     world.log.refusal = undefined;
     const joined = await again(a);
     expect(joined.generation).toBe(2);
@@ -449,7 +446,7 @@ describe('the limits of a group', () => {
     const members = await working(3);
     world.settings = { ...world.settings, maxMembers: 2 };
     await expect(world.join()).rejects.toThrow('Group g has 3 members, and group.max.size=2.');
-    const rejoined = await Promise.all(members.map((member) => codeOf(again(member))));
+    const rejoined = await Promise.all(members.map((member) => rejectionCodeOf(again(member))));
     expect(rejoined).toEqual(['none', 'none', 'GROUP_MAX_SIZE_REACHED']);
     expect(world.coordinator.classic.size(GROUP)).toBe(2);
   });
@@ -460,7 +457,7 @@ describe('the limits of a group', () => {
     expect(members[0]?.members.map(({ metadata }) => metadata.length)).toEqual(Array(5).fill(500_000));
     await world.syncAll(members);
     await world.failover();
-    expect(await codeOf(world.heartbeat(members[4] as JoinGroupResult))).toBe('none');
+    expect(await rejectionCodeOf(world.heartbeat(members[4] as JoinGroupResult))).toBe('none');
     await expect(world.join(large(MAX_GROUP_BYTES - 5 * 500_000))).rejects.toThrow(/member metadata of group \S+ would take \d+ bytes/);
   });
 });
@@ -472,12 +469,12 @@ describe('members of the other group protocol', () => {
 
   it('cannot mix with non-consumers in either direction, and the first member decides the type of an empty group', async () => {
     const joining = outcome(world.join({ protocolType: 'connect' }));
-    expect(await codeOf(joinOther())).toBe('GROUP_ID_NOT_FOUND');
+    expect(await rejectionCodeOf(joinOther())).toBe('GROUP_ID_NOT_FOUND');
     await world.environment.advance(500);
     const { memberId } = joining.value as JoinGroupResult;
-    expect(await codeOf(joinOther())).toBe('GROUP_ID_NOT_FOUND');
+    expect(await rejectionCodeOf(joinOther())).toBe('GROUP_ID_NOT_FOUND');
     await world.coordinator.classic.leave(GROUP, [{ memberId, instanceId: '' }]);
-    expect(await codeOf(joinOther())).toBe('none');
+    expect(await rejectionCodeOf(joinOther())).toBe('none');
     await expect(world.join({ protocolType: 'connect' })).rejects.toMatchObject({ code: 'INCONSISTENT_GROUP_PROTOCOL' });
     await world.coordinator.leave(GROUP, 'm');
     const [next] = (await world.joinAll({ protocolType: 'connect' })) as [JoinGroupResult];
