@@ -75,7 +75,7 @@ for (const { name, startTime, endTime } of report.testResults.filter((file) => f
   console.log(`slow: ${relative(root, name)} took ${Math.round((endTime - startTime) / 1000)} s. Make it cheaper, or change its tier.`);
 const leftOut = testFiles().filter((path) => stepOf(path) !== undefined);
 const count = (tier: Tier) => leftOut.filter((path) => tierOf(path) === tier).length;
-console.log(`left out: ${count('unit')} files of unit tests for SQL, streams and connectors. Run npm run check.`);
+console.log(`left out: ${count('unit')} files of unit tests, for the features and the repository's tools. Run npm run check.`);
 console.log(
   `left out: ${count('sim')} files of simulations, ${count('e2e')} with real processes, and ${count('long')} long ones. Run npm run test:all.`,
 );

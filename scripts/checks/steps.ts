@@ -10,8 +10,8 @@ export type Stage = (typeof STAGES)[number];
 export interface Step {
   readonly name: string;
   readonly stage: Stage;
-  /** The step runs the test files of this tier whose path begins with `prefix`, except those of a step with a longer prefix. */
-  readonly tests?: { readonly tier: Tier; readonly prefix: string; readonly isSerial?: boolean };
+  /** The step runs the test files of this tier whose path begins with a prefix, except those of a step with a longer prefix. */
+  readonly tests?: { readonly tier: Tier; readonly prefixes: readonly string[]; readonly isSerial?: boolean };
   /** Commands to run in turn, split at spaces. The first word is `node`, `biome`, `buf` or `tsc`. */
   readonly commands?: readonly string[];
   readonly needs?: readonly Tool[];
@@ -38,10 +38,10 @@ const BUF = ['buf.yaml', 'buf.gen.yaml'];
 const SEED_LISTS = ['test/sim/failed-seeds.ts'];
 const SIM = 'node test/sim/main.ts';
 const JEPSEN = 'node test/jepsen-lite/main.ts';
-const unit = (folder: string) =>
-  ({ name: `unit-${folder}`, tests: { tier: 'unit', prefix: `test/${folder}/` }, isCpuBound: true }) as const;
-const e2e = (prefix: string) => ({ tier: 'e2e', prefix }) as const;
-const long = (prefix: string) => ({ tier: 'long', prefix }) as const;
+const unit = (name: string, paths = [`${name}/`]) =>
+  ({ name: `unit-${name}`, tests: { tier: 'unit', prefixes: paths.map((path) => `test/${path}`) }, isCpuBound: true }) as const;
+const e2e = (prefix: string) => ({ tier: 'e2e', prefixes: [prefix] }) as const;
+const long = (prefix: string) => ({ tier: 'long', prefixes: [prefix] }) as const;
 const sharing = (steps: readonly Omit<Step, 'stage'>[]) => steps.map((step) => ({ ...step, canShare: true }));
 const jepsen = (workload: string, share: string, pace: string) => ({
   name: `jepsen-${workload}`,
@@ -61,7 +61,9 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     },
     { name: 'test', commands: ['node scripts/test.ts'] },
     // `npm test` leaves these out, because it should take only two minutes.
-    ...['sql', 'streams', 'connect', 'connectors'].map(unit),
+    ...['sql', 'streams', 'connect', 'connectors'].map((name) => unit(name)),
+    unit('features', ['cli/', 'links/', 'registry/', 'schema/', 'worker/']),
+    unit('repository', ['bench/', 'jepsen-lite/', 'kubernetes/', 'sim/', 'docs.', 'tidy.', 'wording.']),
   ],
   ci: [
     { name: 'proto', commands: ['node scripts/proto-breaking.ts'], isCpuBound: true, reads: ['proto/', 'buf.yaml'] },
@@ -91,7 +93,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
     // Those that download and wait run beside the simulations. The shortest come last, so that none runs alone at the end.
     // The browser's steps come long after docker, because Chromium cancels its requests when a network interface comes or goes.
     ...sharing([
-      { name: 'sim', tests: { tier: 'sim', prefix: '' } },
+      { name: 'sim', tests: { tier: 'sim', prefixes: [''] } },
       { name: 'docker', tests: { ...e2e('test/docker/'), isSerial: true }, needs: [docker] },
       { name: 'interop', tests: e2e('test/interop/'), needs: CLIENTS },
       { name: 'capture', tests: e2e('test/connectors/postgresql/'), needs: [postgresql] },
@@ -300,8 +302,12 @@ const FILES = Map.groupBy(TEST_FILES, (path) => stepOf(path)?.name);
 /** Returns the step that runs this test file. The unit tests that `npm test` runs have none. */
 export function stepOf(path: string): Step | undefined {
   const tier = tierOf(path);
-  const matching = STEPS.filter(({ tests }) => tests !== undefined && tests.tier === tier && path.startsWith(tests.prefix));
-  return matching.sort((a, b) => (b.tests?.prefix.length ?? 0) - (a.tests?.prefix.length ?? 0))[0];
+  const matching = STEPS.flatMap((step) =>
+    step.tests?.tier === tier
+      ? step.tests.prefixes.filter((prefix) => path.startsWith(prefix)).map(({ length }) => ({ step, length }))
+      : [],
+  );
+  return matching.sort((a, b) => b.length - a.length)[0]?.step;
 }
 
 /** Returns the test files that the step runs. */
