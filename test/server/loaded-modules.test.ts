@@ -38,7 +38,7 @@ const { files: filesAtStart, ...atStart } = reached(ENTRIES, [STATIC]);
 test('a broker imports only the listed folders and packages at its start', () => {
   expect(atStart).toEqual({
     folders: [
-      ...words('base broker contracts controller coordinator gen http http-server kafka metadata platform port'),
+      ...words('base broker bucket contracts controller coordinator entry features gen http http-server kafka metadata platform port'),
       ...words('queue raft record registry rpc rsm schema security server storage'),
     ],
     packages: words('@bufbuild/protobuf @grpc/grpc-js pino re2js'),
