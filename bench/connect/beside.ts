@@ -1,12 +1,12 @@
 /** Measures change capture in turns with another checkout. Each has its own database, brokers and worker. */
 import { type Figures, median } from '../figures.ts';
+import { warmUp } from '../warm-up.ts';
 import { Capture } from './capture.ts';
 import { openPostgresql } from './databases.ts';
-import type { Plan } from './scenarios.ts';
+import { FLOTILLA_WINDOW_SECONDS, type Plan } from './scenarios.ts';
 import { type FlotillaOptions, openFlotillaSide } from './sides.ts';
 import { type Round, Worker } from './worker.ts';
 
-const WARM_UP_ROUNDS = 2;
 const UNITS = { perSecond: 'records a second', perWorkerCpuSecond: 'per CPU second of the worker' } as const;
 
 export async function compareCaptures(options: FlotillaOptions, beside: string, plan: Plan, figures: Figures): Promise<void> {
@@ -16,14 +16,20 @@ export async function compareCaptures(options: FlotillaOptions, beside: string, 
     const capture = await Capture.start(worker, plan.converters.changes, await openPostgresql(opened));
     return { capture, rounds: [] as Round[] };
   };
+  const checkedRound = async (capture: Capture) => {
+    const measured = await capture.round(plan.changes);
+    await capture.check();
+    return measured;
+  };
   const ours = await open(options);
   const theirs = await open({ ...options, code: beside, brokers: beside });
-  for (let round = -WARM_UP_ROUNDS; round < plan.rounds; round++) {
-    for (const { capture, rounds } of [ours, theirs]) {
-      const measured = await capture.round(plan.changes);
-      await capture.check();
-      if (round >= 0) rounds.push(measured);
-    }
+  const runBoth = async () => [await checkedRound(ours.capture), await checkedRound(theirs.capture)] as const;
+  const limits = { maxSeconds: plan.maxWarmUpSeconds, windowSeconds: FLOTILLA_WINDOW_SECONDS, print: console.log };
+  await warmUp('Both checkouts', async () => (await runBoth()).map(({ perSecond }) => perSecond), limits);
+  for (let round = 0; round < plan.rounds; round++) {
+    const [own, other] = await runBoth();
+    ours.rounds.push(own);
+    theirs.rounds.push(other);
   }
   for (const unit of Object.keys(UNITS) as (keyof typeof UNITS)[]) {
     const own = ours.rounds.map((round) => round[unit]);

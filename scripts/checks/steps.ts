@@ -302,10 +302,9 @@ const FILES = Map.groupBy(TEST_FILES, (path) => stepOf(path)?.name);
 /** Returns the step that runs this test file. The unit tests that `npm test` runs have none. */
 export function stepOf(path: string): Step | undefined {
   const tier = tierOf(path);
-  const matching = STEPS.flatMap((step) =>
-    step.tests?.tier === tier
-      ? step.tests.prefixes.filter((prefix) => path.startsWith(prefix)).map(({ length }) => ({ step, length }))
-      : [],
+  const ofTier = STEPS.filter(({ tests }) => tests?.tier === tier);
+  const matching = ofTier.flatMap((step) =>
+    (step.tests?.prefixes ?? []).filter((prefix) => path.startsWith(prefix)).map(({ length }) => ({ step, length })),
   );
   return matching.sort((a, b) => b.length - a.length)[0]?.step;
 }

@@ -95,7 +95,7 @@ const groupOffsets = converted(
 );
 
 /** A change of a link's cut. `groups` and `topics` hold only those that have changed. A group without offsets is removed. */
-interface CutChange extends LinkCut {
+export interface CutChange extends LinkCut {
   readonly link: string;
   readonly topics: ReadonlyMap<TopicId, TopicCut>;
 }

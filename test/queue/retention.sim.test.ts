@@ -108,8 +108,8 @@ scenario('a queue stops before it would forget a dead job', jobs({}), async ({ c
   await admin.queues.reset(name, 'beginning');
   await send(MAX_DEAD + 2);
   // Rejecting that many jobs one by one would take long, so all but three die in one change, which a new leader then finds.
-  const { queues } = (await cluster.clock.waitedFor(cluster.world.machine(1).broker!.observe())).components!;
-  const [{ context }] = [...queues.queues()] as [Queue];
+  const { queues } = await cluster.world.machine(1).operations!;
+  const [{ context }] = [...queues.host.queues()] as [Queue];
   const offsets = upTo(MAX_DEAD - 1);
   const groupId = name.group;
   const records = offsets.map((offset) => ({ offset, dueMs: 0, key: 0 }));

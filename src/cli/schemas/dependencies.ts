@@ -1,8 +1,10 @@
 /** Reads a schema file together with the files that it uses, and looks those up in the registry. It registers nothing. */
+
 import { realpath, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { FlotillaError, sentenceOf } from '../../base/errors.ts';
 import { printable, quoted } from '../../base/format-value.ts';
+import { reachable } from '../../base/reachable.ts';
 import type { RegisteredSchema, SchemaAdmin, SchemaReference, SchemaType, SchemaVersion } from '../../client/index.ts';
 import { loadFormat } from '../../schema/formats.ts';
 import { referencedSubject, sourceOf } from '../../schema/sources.ts';
@@ -143,9 +145,8 @@ class TreeReader {
     const source = await sourceOf({ schema: '', references: [reference] }, subject, (name, which) =>
       schemas.get(name, { ...session.call, ...which }),
     );
-    const reached = new Set<NamedSource>(source.references);
-    for (const each of reached) for (const next of each.source.references) reached.add(next);
-    return new Set([...reached].flatMap((each) => finder.namesOf(each)));
+    const reached = reachable<NamedSource>(source.references, (each) => each.source.references);
+    return new Set(reached.flatMap((each) => finder.namesOf(each)));
   }
 
   async #fromFileOrInherited(need: Need, users: readonly SchemaFile[]): Promise<SchemaReference> {

@@ -1,4 +1,5 @@
 /** The graph of components and topics, and the parts of it that a page shows. */
+import { reachable } from '../../base/reachable.ts';
 import type { Component } from '../../contracts/flows.ts';
 
 /** A node of the data flow graph: a topic, or a component that reads or writes topics, such as a connector. */
@@ -35,13 +36,6 @@ export function graphOf(components: readonly Component[]): FlowNode[] {
     for (const topic of [...new Set(component.writes)].sort(compare)) connect(node, nodeOf(topic));
   }
   return [...nodes.values()];
-}
-
-/** Returns all nodes that are reachable from `starts`, the nearest first. */
-function reachable(starts: readonly FlowNode[], next: (node: FlowNode) => readonly FlowNode[]): Set<FlowNode> {
-  const found = new Set(starts);
-  for (const node of found) for (const other of next(node)) found.add(other);
-  return found;
 }
 
 /** Returns the nodes plus everything upstream and downstream of them. Other readers of the same topics are left out. */

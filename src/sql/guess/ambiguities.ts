@@ -3,6 +3,7 @@
  * types a database would have used, and a guessed value may have lost something, such as trailing zeros. Each warning says how to write the
  * expression unambiguously. The plan is not changed.
  */
+import { reachable } from '../../base/reachable.ts';
 import type { QueryWarning } from '../../contracts/sql-http.ts';
 import type { Place } from '../errors.ts';
 import type { Checked } from '../expressions/checked.ts';
@@ -89,10 +90,7 @@ export function ambiguityWarnings(
 const isAmbiguity = (name: Ambiguity | Clue | undefined): name is Ambiguity => name !== undefined && name in MESSAGES;
 
 function hasOperator(roots: Iterable<Checked>, operator: 'document' | 'instant'): boolean {
-  const nodes = new Set(roots);
-  // A set's iterator also visits what is added meanwhile.
-  for (const node of nodes) if ('args' in node) for (const arg of node.args) nodes.add(arg);
-  return [...nodes].some((node) => operatorOf(node) === operator);
+  return reachable(roots, (node) => ('args' in node ? node.args : [])).some((node) => operatorOf(node) === operator);
 }
 
 const functionOf = (node: Expression | undefined) => (node?.kind === 'call' || node?.kind === 'special' ? node.name : '');

@@ -4,6 +4,7 @@
  * A query reads rows, except where it names a field that only the events have. A query whose result must be a stream reads events,
  * except in a table that it looks up.
  */
+import { reachable } from '../../base/reachable.ts';
 import type { QueryWarning } from '../../contracts/sql-http.ts';
 import { columnsIn, type Source, type SourceColumn } from '../catalog/source.ts';
 import { SqlError, suggestion, UnknownName } from '../errors.ts';
@@ -162,8 +163,5 @@ function findOwnEventField(root: Query, item: FromItemOf<'source'>, { eventField
 
 /** Returns the column references in an expression, without those in its subqueries. */
 function referencesIn(root: Expression): ColumnReference[] {
-  const nodes = new Set([root]);
-  // A set's iterator also visits what is added meanwhile.
-  for (const node of nodes) for (const child of childrenOf(node)) nodes.add(child);
-  return [...nodes].filter((node) => node.kind === 'column');
+  return reachable([root], childrenOf).filter((node) => node.kind === 'column');
 }

@@ -1,5 +1,6 @@
 /** CREATE … AS SELECT and INSERT INTO … SELECT. */
 
+import { reachable } from '../../base/reachable.ts';
 import type { QueryWarning } from '../../contracts/sql-http.ts';
 import { edits, isCreator, isSameUser, type PersistentQuery } from '../catalog/catalog.ts';
 import { columnsIn, layoutOf, type Source, type SourceColumn } from '../catalog/source.ts';
@@ -290,11 +291,8 @@ export async function resolveWritableSource(target: PersistentStatement['target'
 export function checkNoCycle(plan: Plan, { catalog }: StatementContext): void {
   const writtenBy = ({ sink, deadLetterTopic }: Plan) => [sink?.topic ?? [], deadLetterTopic ?? []].flat();
   const readBy = ({ root }: Plan) => sourcesOf(root).map(({ topic }) => topic);
-  const reached = new Set(writtenBy(plan));
-  // A set's iterator also visits what is added meanwhile.
-  for (const topic of reached) {
-    if (readBy(plan).includes(topic)) throw new SqlError(`The query would feed the topic ${topic}, which it reads, and so never rest.`);
-    for (const other of catalog.queries.values())
-      if (readBy(other.plan).includes(topic)) for (const next of writtenBy(other.plan)) reached.add(next);
-  }
+  const plans = Array.from(catalog.queries.values(), (query) => query.plan);
+  const fedBy = (topic: string) => plans.filter((other) => readBy(other).includes(topic)).flatMap(writtenBy);
+  const topic = reachable(writtenBy(plan), fedBy).find((each) => readBy(plan).includes(each));
+  if (topic !== undefined) throw new SqlError(`The query would feed the topic ${topic}, which it reads, and so never rest.`);
 }

@@ -51,6 +51,7 @@ const settingOf = (config: BrokerConfig, key: string) => {
 /** A valid value that is not the default. */
 function otherValue({ key, type, values, min = 0, default: standard }: ConfigKey): string {
   if (values !== undefined) return values.find((value) => value !== standard)!;
+  if (type === 'boolean') return String(standard !== 'true');
   if (type === 'number') return '0.25';
   if (key === 'flotilla.backup.keep') return '1d:14d';
   if (type === 'list') return key.endsWith('.clusters') ? 'a'.repeat(32) : '10.0.0.7:200';

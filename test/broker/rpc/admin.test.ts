@@ -20,9 +20,7 @@ function world(createTopic: () => Promise<unknown>) {
   const cluster = oneOfThree([0]);
   const controller = { createTopic } as unknown as Controller;
   const hint = () => ({ brokerId: 2, address: 'host2:9192', leaderEpoch: 4 });
-  const handlers = new Map(
-    adminHandlers({ ...cluster, controller, local: () => controller, hint, host: {} as never, surveyPartition: undefined as never }),
-  );
+  const handlers = new Map(adminHandlers({ ...cluster, controller, local: () => controller, hint, host: {} as never }));
   const handle = handlers.get(methodKey(Admin.method.createTopic))?.handle as unknown as (
     request: CreateTopicRequest,
     call: CallContext,
