@@ -210,7 +210,7 @@ describe('a schedule', () => {
     for (let from = 0; from < 200; from += 20) {
       await fill(world, 'a', from, from + 20);
       await trim(world, 'a', from);
-      await world.run(3_000);
+      await world.run(4_000);
       if (from === 100) await world.sim.restartAll();
     }
     await trim(world, 'a', 200);

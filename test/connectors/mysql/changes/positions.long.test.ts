@@ -4,7 +4,7 @@ import { CLIENTS, TcpProxy } from '../../../jepsen-lite/proxy.ts';
 import { until } from '../../../processes.ts';
 import { holdResyncs, WITH_OUTBOX } from '../../debezium/copies.ts';
 import { BINLOG, type Kind, LOGIN, type Mysql, startMysql } from '../server.ts';
-import { brief, FAST, KINDS, numbers, setUp, TABLE, withBinlog } from './scene.ts';
+import { brief, FAST, KINDS, NAME, numbers, setUp, TABLE, withBinlog } from './scene.ts';
 
 async function first<Row>(server: Mysql, statement: string): Promise<Row> {
   return ((await server.admin.query(statement))[0] as Row[])[0] as Row;

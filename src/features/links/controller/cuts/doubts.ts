@@ -1,6 +1,8 @@
 /** Names the groups and applications whose state a failover may leave wrong, and says how to rebuild it. */
+
 import { FlotillaError } from '../../../../base/errors.ts';
-import type { TopicId } from '../../../../base/ids.ts';
+import type { BrokerId, TopicId } from '../../../../base/ids.ts';
+import { pause } from '../../../../base/pause.ts';
 import type { BrokerContext } from '../../../../broker/operations/context.ts';
 import type { LinkFinding } from '../../../../contracts/links.ts';
 import { applicationIn } from '../../../../contracts/sql-state.ts';
@@ -11,6 +13,7 @@ import type { LinkContext, MirrorTopicImage, TopicReader } from '../context.ts';
 import { finding, findingAbout } from '../findings.ts';
 
 const BROKER_MS = 3_000;
+const RETRY_MS = 200;
 
 /** What a failover leaves inconsistent. */
 export interface Inconsistency {
@@ -91,14 +94,25 @@ function flotillaApplicationsIn(names: readonly string[], prefix: string): strin
   return names.filter((name) => name.endsWith(ending)).map((name) => name.slice(prefix.length, -ending.length));
 }
 
-async function fetchReaders({ broker, listReaders }: LinkContext, topics: readonly { readonly topicId: TopicId }[], signal: AbortSignal) {
+async function fetchReaders(context: LinkContext, topics: readonly { readonly topicId: TopicId }[], signal: AbortSignal) {
   const topicIds = topics.map(({ topicId }) => topicId);
-  const live = [...broker.metadata.image.brokers.values()].filter(({ fenced, roles }) => !fenced && roles.broker);
-  const calls = live.map(({ brokerId }) =>
-    listReaders(brokerId, topicIds, { signal, timeoutMs: BROKER_MS }).catch((error: unknown) => {
-      if (signal.aborted || !(error instanceof FlotillaError)) throw error;
-    }),
-  );
-  const answers = await Promise.all(calls);
+  const live = [...context.broker.metadata.image.brokers.values()].filter(({ fenced, roles }) => !fenced && roles.broker);
+  const answers = await Promise.all(live.map(({ brokerId }) => askForReaders(context, brokerId, topicIds, signal)));
   return { readers: answers.flatMap((readers) => readers ?? []), isWhole: !answers.includes(undefined) };
+}
+
+/** Asks again while the broker is starting or loading its groups. Resolves with undefined if it has not answered in time. */
+async function askForReaders({ broker, listReaders }: LinkContext, brokerId: BrokerId, topicIds: TopicId[], signal: AbortSignal) {
+  const { environment } = broker;
+  const deadlineMs = environment.monotonicMs() + BROKER_MS;
+  for (let timeoutMs = BROKER_MS; timeoutMs > 0; timeoutMs = Math.ceil(deadlineMs - environment.monotonicMs())) {
+    try {
+      return await listReaders(brokerId, topicIds, { signal, timeoutMs });
+    } catch (error) {
+      if (signal.aborted || !(error instanceof FlotillaError)) throw error;
+      if (error.code !== 'BROKER_NOT_AVAILABLE' && error.code !== 'COORDINATOR_LOAD_IN_PROGRESS') break;
+    }
+    await pause(environment, RETRY_MS, signal);
+  }
+  return undefined;
 }
