@@ -14,7 +14,7 @@ import type { FindingKind } from '../src/contracts/finding-kinds.ts';
 import { flawKinds, healthKinds } from '../src/contracts/health-kinds.ts';
 import { linkKinds } from '../src/contracts/link-health.ts';
 import { storeKinds } from '../src/contracts/store-kinds.ts';
-import { metrics } from '../src/features/metrics.ts';
+import { metrics } from '../src/features/catalog.ts';
 import { processMetrics } from '../src/http/metrics.ts';
 import { apis } from '../src/kafka/apis.ts';
 import { ignoredKeys, type SourceKeyDefinition, sourceKeys } from '../src/kafka/client/keys.ts';

@@ -3,6 +3,7 @@
  * come from {@link BrokerOptions}, so the same code runs in production and in simulation.
  */
 
+import type { DescService } from '@bufbuild/protobuf';
 import { abortable } from '../base/abort.ts';
 import { FlotillaError, messageOf, once } from '../base/errors.ts';
 import type { BrokerId } from '../base/ids.ts';
@@ -70,7 +71,11 @@ export interface Broker {
  * Locks the data directory, opens the listeners and resolves. The rest of the startup runs in the background, because a new cluster forms
  * only when all its voters are listening (see {@link Broker.ready}). Throws DATA_DIRECTORY, LISTENER or UNSUPPORTED_VERSION.
  */
-export async function startCore(given: BrokerOptions, assembleFeatures: AssembleFeatures): Promise<Broker> {
+export async function startCore(
+  given: BrokerOptions,
+  featureServices: readonly DescService[],
+  assembleFeatures: AssembleFeatures,
+): Promise<Broker> {
   const metadata = new MetadataStore();
   const { gate, ...dials } = openAccess(given, metadata);
   const options = { ...given, ...dials, fatal: once(given.fatal) };
@@ -84,7 +89,7 @@ export async function startCore(given: BrokerOptions, assembleFeatures: Assemble
   parts.add('audit log', audit);
   parts.add('passwords', { stop: () => options.cryptography.close?.() });
   parts.add('logins', logins);
-  const dispatcher = new Dispatcher(options.environment, listenersForBrokers(options.config));
+  const dispatcher = new Dispatcher(options.environment, featureServices, listenersForBrokers(options.config));
   let broker: RunningBroker | undefined;
   dispatcher.addUnary(identifyHandler(dataDirectory, (requester) => broker?.registered(requester)));
   dispatcher.addUnary(describeTrustHandler(options.config.security, options.listenerCertificates));

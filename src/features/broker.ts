@@ -1,6 +1,8 @@
 /** Starts a whole broker: the core with all features. */
+
 import { type BoundListeners, type Broker, type BrokerOptions, type Serve, startCore } from '../broker/broker.ts';
 import { assembleFeatures } from './assembly.ts';
+import { featureServices } from './catalog.ts';
 import type { OpenSource } from './links/mirrors/source.ts';
 import type { ServedOperations } from './operations.ts';
 
@@ -17,5 +19,5 @@ export interface WholeBrokerOptions extends Omit<BrokerOptions, 'serve'> {
 export function startBroker({ openSource, serve, ...options }: WholeBrokerOptions): Promise<Broker> {
   const { promise: operations, resolve } = Promise.withResolvers<ServedOperations>();
   const core: BrokerOptions = { ...options, serve: (listening) => serve({ ...listening, operations }) };
-  return startCore(core, (components) => assembleFeatures(components, openSource, resolve));
+  return startCore(core, featureServices, (components) => assembleFeatures(components, openSource, resolve));
 }

@@ -12,7 +12,7 @@ import type { Metric, Sample } from '../broker/metrics/metrics.ts';
 import type { Observation } from '../broker/metrics/observation.ts';
 import type { ClientSeries } from '../broker/telemetry/client-metrics.ts';
 import type { Series } from '../broker/telemetry/series.ts';
-import { metrics } from '../features/metrics.ts';
+import { metrics } from '../features/catalog.ts';
 import type { HttpReply } from '../http-server/routes.ts';
 
 /** How many series to write before yielding to the event loop, which prom-client could not do. This many take a few milliseconds. */

@@ -1,6 +1,6 @@
 /** A small writer beside bulk work, in whole brokers whose links have a limited bandwidth. All times are virtual. */
 import { expect, it } from 'vitest';
-import { metrics } from '../../src/features/metrics.ts';
+import { metrics } from '../../src/features/catalog.ts';
 import { Acks } from '../../src/gen/flotilla/v1/data_pb.ts';
 import { ACTIVE_MS, REPORT_MS } from '../../src/raft/liveness/small-writers.ts';
 import { batch } from './batches.ts';

@@ -2,8 +2,10 @@
  * Generates oversized requests from the shapes of Kafka's APIs and of the gRPC methods. Each has one list, string or count blown up. Its
  * other fields name things that exist, so that it gets as far into the broker as a request can.
  */
+
 import { create, type DescField, type DescMessage, type DescMethod, ScalarType, toBinary } from '@bufbuild/protobuf';
 import { Dispatcher } from '../../src/broker/rpc/dispatcher.ts';
+import { featureServices } from '../../src/features/catalog.ts';
 import type { Api } from '../../src/kafka/api.ts';
 import { apis } from '../../src/kafka/apis.ts';
 import { SeededRandom } from '../../src/testing/world/random.ts';
@@ -47,7 +49,7 @@ const USUAL: Readonly<Record<string, number>> = { resourceTypes: 2, acks: -1, cu
 /** Returns a case for each field of each API and method, and for each way in which it can grow. The seed picks Kafka's versions. */
 export function allCases(seed: number): Case[] {
   const random = new SeededRandom(seed);
-  const { unary, streams } = new Dispatcher({ monotonicMs: () => 0 });
+  const { unary, streams } = new Dispatcher({ monotonicMs: () => 0 }, featureServices);
   const ofKafka = [...apis.values()].map((api) => {
     const [first, last] = api.versions;
     const version = random.pick([last, first + random.below(last - first + 1)]);

@@ -7,7 +7,7 @@ import { parse } from 'yaml';
 import { dashboard } from '../../scripts/dashboard.ts';
 import { root } from '../../scripts/repository.ts';
 import type { Status } from '../../src/connect/cluster/status-log.ts';
-import { metrics } from '../../src/features/metrics.ts';
+import { metrics } from '../../src/features/catalog.ts';
 import { processMetrics } from '../../src/http/metrics.ts';
 import { renderMetrics } from '../../src/worker/http/metrics.ts';
 

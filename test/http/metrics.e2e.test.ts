@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Broker } from '../../src/broker/broker.ts';
 import { loadConfig } from '../../src/broker/config/config.ts';
 import { connect } from '../../src/client/index.ts';
-import { metrics } from '../../src/features/metrics.ts';
+import { metrics } from '../../src/features/catalog.ts';
 import { HttpGuard } from '../../src/http/guard.ts';
 import { processMetrics, withoutResolution } from '../../src/http/metrics.ts';
 import { Probes } from '../../src/http/probes.ts';

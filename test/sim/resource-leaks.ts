@@ -5,7 +5,7 @@
  */
 import type { Metric } from '../../src/broker/metrics/metrics.ts';
 import type { Client } from '../../src/client/client.ts';
-import { metrics } from '../../src/features/metrics.ts';
+import { metrics } from '../../src/features/catalog.ts';
 import type { SimCluster } from '../../src/testing/world/cluster.ts';
 import { Violation } from './invariants.ts';
 

@@ -1,6 +1,6 @@
 /**
  * The core's metrics. Names and units follow Prometheus conventions, and every label has a limited number of values.
- * src/features/metrics.ts adds those of the features.
+ * src/features/catalog.ts adds those of the features.
  */
 
 import { FlotillaError } from '../../base/errors.ts';

@@ -8,20 +8,11 @@ import type { DescMethod, DescService } from '@bufbuild/protobuf';
 import type { Clock } from '../../base/environment.ts';
 import { FlotillaError } from '../../base/errors.ts';
 import { Admin } from '../../gen/flotilla/v1/admin_pb.ts';
-import { BackupCatalog } from '../../gen/flotilla/v1/backup_catalog_pb.ts';
-import { BackupPeers, Backups } from '../../gen/flotilla/v1/backup_pb.ts';
 import type { Error as WireError } from '../../gen/flotilla/v1/common_pb.ts';
 import { Controller } from '../../gen/flotilla/v1/controller_pb.ts';
 import { Data } from '../../gen/flotilla/v1/data_pb.ts';
 import { Groups } from '../../gen/flotilla/v1/group_pb.ts';
-import { Jobs } from '../../gen/flotilla/v1/jobs_pb.ts';
-import { LinkCutPeers } from '../../gen/flotilla/v1/link_cut_pb.ts';
-import { LinkPeers, Links } from '../../gen/flotilla/v1/link_pb.ts';
-import { QueuePeers, Queues } from '../../gen/flotilla/v1/queue_pb.ts';
 import { Raft } from '../../gen/flotilla/v1/raft_pb.ts';
-import { RecoveryPeers } from '../../gen/flotilla/v1/recovery_pb.ts';
-import { RestorePeers, Restores } from '../../gen/flotilla/v1/restore_pb.ts';
-import { SchedulePeers, Schedules } from '../../gen/flotilla/v1/schedule_pb.ts';
 import { Schemas } from '../../gen/flotilla/v1/schema_pb.ts';
 import { SchemaPeers } from '../../gen/flotilla/v1/schema_peers_pb.ts';
 import { Security } from '../../gen/flotilla/v1/security_pb.ts';
@@ -32,37 +23,10 @@ import { BROKER } from '../../security/principal.ts';
 import { toFlotillaError } from '../operations/failures.ts';
 import { RequestCounts } from '../operations/health/request-counts.ts';
 
-const clientServices = [
-  Data,
-  Groups,
-  Queues,
-  Jobs,
-  Schedules,
-  Transactions,
-  Schemas,
-  Admin,
-  Security,
-  Backups,
-  BackupCatalog,
-  Restores,
-  Links,
-];
-const peerServices = new Set<DescService>([
-  Controller,
-  Raft,
-  TransactionPeers,
-  SchemaPeers,
-  BackupPeers,
-  RestorePeers,
-  RecoveryPeers,
-  LinkPeers,
-  LinkCutPeers,
-  QueuePeers,
-  SchedulePeers,
-]);
+const coreServices = [Data, Groups, Transactions, Schemas, Admin, Security, Controller, Raft, TransactionPeers, SchemaPeers];
 
-/** Whether the method belongs to a service that only brokers may call. */
-export const isBetweenBrokers = ({ parent }: DescMethod) => peerServices.has(parent);
+/** Whether the method belongs to a service that only brokers may call. A test requires an authorization for every other method. */
+export const isBetweenBrokers = ({ parent }: DescMethod) => parent === Raft || parent === Controller || parent.name.endsWith('Peers');
 
 /**
  * Returns true if the method is served only on the listeners for brokers. Identify is served everywhere, because a broker calls it before
@@ -82,10 +46,10 @@ export class Dispatcher implements RpcService {
   readonly #forBrokers: ReadonlySet<string> | undefined;
 
   /** `forBrokers` names the listeners that serve brokers. Default: all listeners. */
-  constructor(clock: Pick<Clock, 'monotonicMs'>, forBrokers?: ReadonlySet<string>) {
+  constructor(clock: Pick<Clock, 'monotonicMs'>, featureServices: readonly DescService[], forBrokers?: ReadonlySet<string>) {
     this.#clock = clock;
     this.#forBrokers = forBrokers;
-    for (const { methods } of [...clientServices, ...peerServices]) {
+    for (const { methods } of [...coreServices, ...featureServices]) {
       for (const method of methods) {
         const key = methodKey(method);
         if (method.methodKind === 'unary') this.unary.set(key, this.#unaryFor(method, key));

@@ -4,7 +4,7 @@ import { ErrorCodes } from '../../../src/base/errors.ts';
 import { METADATA_TOPIC_ID, topicIdToBytes } from '../../../src/base/ids.ts';
 import { Audit } from '../../../src/broker/access/authorization/audit.ts';
 import { HotKeys } from '../../../src/broker/partition/hot-keys.ts';
-import { metrics } from '../../../src/features/metrics.ts';
+import { metrics } from '../../../src/features/catalog.ts';
 import { Admin } from '../../../src/gen/flotilla/v1/admin_pb.ts';
 import { Data } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { Groups, type MemberResponse } from '../../../src/gen/flotilla/v1/group_pb.ts';

@@ -6,6 +6,7 @@ import { type TopicId, topicIdToBytes } from '../../../src/base/ids.ts';
 import { type Action, actions } from '../../../src/broker/access/authorization/actions.ts';
 import { BrokerAuthorizer } from '../../../src/broker/access/authorization/broker-authorizer.ts';
 import { Dispatcher, isBetweenBrokers } from '../../../src/broker/rpc/dispatcher.ts';
+import { featureServices } from '../../../src/features/catalog.ts';
 import { Logins } from '../../../src/gen/flotilla/v1/login_pb.ts';
 import { Queues } from '../../../src/gen/flotilla/v1/queue_pb.ts';
 import { apis } from '../../../src/kafka/apis.ts';
@@ -110,7 +111,7 @@ it.each(cases.map((one, number) => ({ ...one, number })))('$protocol $api needs 
 });
 
 it('every API and method has a test case or a listed exception, and the table of actions names no others', () => {
-  const { unary, streams } = new Dispatcher({ monotonicMs: () => 0 });
+  const { unary, streams } = new Dispatcher({ monotonicMs: () => 0 }, featureServices);
   const methods = [...[...unary.values(), ...streams.values()].map(({ method }) => method), ...Logins.methods];
   const forClients = methods.filter((method) => !isBetweenBrokers(method));
   const served = new Set([...Array.from(apis.values(), ({ name }) => `kafka ${name}`), ...forClients.map(({ name }) => `grpc ${name}`)]);

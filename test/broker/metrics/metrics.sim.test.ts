@@ -5,7 +5,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import type { Metric } from '../../../src/broker/metrics/metrics.ts';
 import { MAX_TOPICS, OTHER_TOPICS, TotalsByTopic } from '../../../src/broker/partition/topic-totals.ts';
-import { metrics } from '../../../src/features/metrics.ts';
+import { metrics } from '../../../src/features/catalog.ts';
 import { SimWorld } from '../sim-world.ts';
 
 let world: SimWorld;

@@ -2,6 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import { beforeEach, expect, it } from 'vitest';
 import { ErrorCodes, FlotillaError } from '../../../src/base/errors.ts';
 import { Dispatcher } from '../../../src/broker/rpc/dispatcher.ts';
+import { featureServices } from '../../../src/features/catalog.ts';
 import { Data, ListOffsetsRequestSchema } from '../../../src/gen/flotilla/v1/data_pb.ts';
 import { DeleteGroupRequestSchema, DeleteGroupResponseSchema, Groups } from '../../../src/gen/flotilla/v1/group_pb.ts';
 import { methodKey, unaryHandler } from '../../../src/rpc/types.ts';
@@ -15,7 +16,7 @@ const request = create(DeleteGroupRequestSchema, { groupId: 'g' });
 let dispatcher: Dispatcher;
 
 beforeEach(() => {
-  dispatcher = new Dispatcher(new ManualEnvironment());
+  dispatcher = new Dispatcher(new ManualEnvironment(), featureServices);
 });
 
 const ask = () => outcome(dispatcher.unary.get(methodKey(method))!.handle(request as never, call));

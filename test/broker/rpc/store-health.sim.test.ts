@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { fetchPartitionSizes } from '../../../src/admin/layout.ts';
 import { STORE_FINDING_KINDS, type StoreFindingKind } from '../../../src/contracts/store-kinds.ts';
-import { metrics } from '../../../src/features/metrics.ts';
+import { metrics } from '../../../src/features/catalog.ts';
 import type { SimObjectStore } from '../../../src/testing/world/object-store.ts';
 import { SimWorld, type Topic } from '../sim-world.ts';
 

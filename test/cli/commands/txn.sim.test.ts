@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Client } from '../../../src/client/client.ts';
-import { metrics } from '../../../src/features/metrics.ts';
+import { metrics } from '../../../src/features/catalog.ts';
 import { ALICE, CLOSED, ClosedCluster } from '../../broker/access/closed-cluster.ts';
 import { flotilla, type Setting } from '../command-line.ts';
 import { ordersWith } from '../fake.ts';

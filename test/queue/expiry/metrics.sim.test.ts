@@ -2,7 +2,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { MAX_GROUPS } from '../../../src/broker/metrics/groups.ts';
-import { metrics } from '../../../src/features/metrics.ts';
+import { metrics } from '../../../src/features/catalog.ts';
 import { name, type Scene, scenario, upTo } from '../limits/scene.ts';
 
 const options = { brokers: 1, topics: [{ name: 'jobs', partitions: 1 }] };
