@@ -122,7 +122,7 @@ const stages: Record<Stage, readonly Omit<Step, 'stage'>[]> = {
       name: 'reference',
       commands: ['node scripts/reference.ts'],
       isCpuBound: true,
-      reads: ['src/', 'typedoc.json', 'tsconfig.json', 'tsconfig.package.json'],
+      reads: ['src/', 'typedoc.json', 'scripts/tsconfig.reference.json'],
     },
     ...sharing([
       {

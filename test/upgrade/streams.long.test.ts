@@ -49,7 +49,11 @@ test('an application goes on with its state and its unread repartitioned records
     const inThree = (key: string) => crc32(key) % 3;
     await instances.start(1, define(old), old.Client);
     for (let round = 0; round < 2; round++) await sendAll(0, inThree);
-    await expectRounds(1, 2);
+    // That release looks a key up only where its own partitioner would put it, so read the whole store.
+    await cluster.until(async () => {
+      const entries = await collect(instances.get(1).stores.counts.range());
+      expect(entries.map(({ value }) => value)).toEqual(KEYS.map(() => 2));
+    }, '1m');
 
     // The last commit leaves records without watermarks in the repartition topic.
     for (const ms of [30, 5]) await sendAll(0, inThree).then(() => sleep(ms));
