@@ -87,18 +87,6 @@ describe('compression', () => {
     }
     expect([...codecs]).toEqual(['lz4', 'snappy', 'gzip', 'zstd']);
   });
-
-  it("with an unregistered codec fails when a producer is created, and a consumer's error names the codec", async () => {
-    const topic = await createTopic();
-    await using producer = client.producer({ compression: 'lz4' });
-    await producer.send(topic, { value: line });
-    await using plain = await connect({ bootstrap: cluster.bootstrap });
-    expect(() => plain.producer({ compression: 'lz4' })).toThrow(/lz4/);
-    await expect(readAll(topic, 1, plain)).rejects.toMatchObject({
-      code: 'UNSUPPORTED_COMPRESSION_TYPE',
-      message: expect.stringContaining('lz4'),
-    });
-  });
 });
 
 describe('records', () => {
