@@ -2,7 +2,10 @@
  * A periodic task. Rounds never overlap, and each starts one interval after the previous one ends. With an interval of 0, rounds run only
  * on request.
  */
+import type { RuntimeSignal } from './abort.ts';
 import type { Clock, Scheduler, Timer } from './environment.ts';
+
+declare const AbortController: new () => { readonly signal: RuntimeSignal; abort(): void };
 
 export class PeriodicTask {
   readonly #environment: Pick<Scheduler, 'after'> & Pick<Clock, 'monotonicMs'>;
@@ -24,7 +27,7 @@ export class PeriodicTask {
   }
 
   /** Fires on {@link stop}. A round must check it in every wait and between its steps. */
-  get signal(): AbortSignal {
+  get signal(): RuntimeSignal {
     return this.#stop.signal;
   }
 
