@@ -71,8 +71,10 @@ test('three pods form the quorum, a fourth joins, and one shuts down cleanly wit
     new Map(ids.map((id) => [id, ZONES[id - 1] || undefined])),
   );
   expect([...voters].sort()).toEqual([1, 2, 3]);
-  const before = await run(container.lifecycle.preStop.exec.command.slice(1), { bootstrap: grpcOf(2) });
-  expect(before.code).toBe(0);
+  // The hook is a shell script around this command. localhost stands in for the Service of the ready pods.
+  expect(container.lifecycle.preStop.exec.command.at(-1)).toContain('flotilla broker await-stop "$FLOTILLA_NODE_ID"');
+  const before = await run(['broker', 'await-stop', '2', '--ready-service', 'localhost'], { bootstrap: grpcOf(2) });
+  expect(before.code, before.err).toBe(0);
   expect((await pods.get(2)?.broker.end('SIGTERM'))?.code).toBe(0);
 });
 
