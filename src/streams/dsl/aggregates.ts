@@ -1,4 +1,5 @@
 /** The steps that group and aggregate. */
+
 import { FlotillaError } from '../../base/errors.ts';
 import { formatValue } from '../../base/format-value.ts';
 import { periodText } from '../../base/period.ts';
@@ -13,7 +14,7 @@ import { type Codec, copyOf, isStructured, sizeBoundOf } from '../state/values.t
 import { itemOf } from '../topology/item.ts';
 import type { Operator, Step, TimeUse } from '../topology/node.ts';
 import { invalid, millisecondsOf } from '../topology/quantities.ts';
-import { copartition } from './copartition.ts';
+import { checkingItems, copartition } from './copartition.ts';
 import { checkOptions, type Flow, storesBehind, type TableFlow } from './graph.ts';
 import { returningAggregate, synchronous } from './results.ts';
 import { type Options, parseTtl } from './stateful.ts';
@@ -115,12 +116,9 @@ export function aggregate(
 
 /** Makes an aggregate fail each record without a key, because its totals would silently lack them. */
 function failingKeyless(operator: Operator): Operator {
-  const process = operator.process.bind(operator);
-  operator.process = (item, input) => {
+  return checkingItems(operator, (item) => {
     if (item.id === undefined && item.value !== null) throw NO_GROUP;
-    process(item, input);
-  };
-  return operator;
+  });
 }
 
 function windowOperator(step: Step, shape: WindowShape, windows: Windows): Operator {

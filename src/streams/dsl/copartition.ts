@@ -40,14 +40,21 @@ export function copartition(sides: readonly StepInput[], given?: KeyFormat): Cop
     // of `json()` do, so the first key of each is compared at run time.
     const unchecked = new Set(flows.flatMap((flow, input) => (flow.keys === keys || keys.isText ? [] : input)));
     if (unchecked.size === 0) return operator;
-    const process = operator.process.bind(operator);
-    operator.process = (item, input) => {
+    return checkingItems(operator, (item, input) => {
       if (unchecked.size > 0 && item.id !== undefined && unchecked.delete(input)) checkKey(step, keys, flows[input]?.keys ?? keys, item);
-      process(item, input);
-    };
-    return operator;
+    });
   };
   return { keys, parents: flows.map(({ node }) => node), checked };
+}
+
+/** Makes the operator pass each item to `check` before it processes the item. `check` throws to refuse it. */
+export function checkingItems(operator: Operator, check: Operator['process']): Operator {
+  const process = operator.process.bind(operator);
+  operator.process = (item, input) => {
+    check(item, input);
+    process(item, input);
+  };
+  return operator;
 }
 
 function checkKey({ name }: Step, keys: KeyFormat, own: KeyFormat, { key }: Item): void {
