@@ -83,7 +83,7 @@ export interface OpenOptions {
   readonly synced?: boolean;
 }
 
-/** Whether a write has left its bytes in the page cache, or has sent them to the device already, so that a sync has little to do. */
+/** Where a write has put its bytes: in the page cache, or on the device. Both need a sync to be durable, but the second sync is quick. */
 export type WritePath = 'cached' | 'uncached';
 
 export interface DiskFile {

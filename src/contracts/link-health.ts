@@ -2,7 +2,7 @@
 import { isOrAre, many } from '../base/format-value.ts';
 import { kindsOf, type ReportedKind } from './finding-kinds.ts';
 
-/** What the reports of one kind have in common. */
+/** The facts from which a finding about links is worded. They sum up all brokers' reports of that kind. */
 interface LinkFacts {
   /** The link's name, or a placeholder if there are several. */
   readonly link: string;

@@ -61,7 +61,7 @@ const topicAncestor = struct({
   topicId: string,
 });
 const topicAncestors = array(topicAncestor);
-/** A topic of some cluster, identified by ids. */
+/** A topic in another cluster of which a mirror's source is itself a copy. */
 export type TopicAncestor = ValueOf<typeof topicAncestor>;
 
 /** The cluster's links, by name. */

@@ -36,8 +36,6 @@ export const placementRecords = {
   moveReason: record(57, { topicId: ids.topic, partition: varint, reason: moveReason }),
 };
 
-/** A metadata record that says who decided a partition's placement: an operator (a pin), or the balancer (a reason for a move). */
-export type PlacementRecord = RecordOf<typeof placementRecords>;
 export type PinPartitionsRecord = RecordOf<typeof placementRecords, 'pinPartitions'>;
 
 /** Returns the partition with or without its pin. Returns the same object if nothing changes. */

@@ -164,7 +164,7 @@ export const storedRestores = converted(
   }),
 );
 
-/** Writes a topic's source into a checkpoint: u8 kind, and the source if there is one. The kind 2 exists from format 13. */
+/** Writes where a topic was restored from into a checkpoint: a u8 SourceKind, and then the source. Format 13 added `withoutQueues`. */
 export function writeSourceOfTopic(w: ByteWriter, source: TopicSource | undefined): void {
   if (source === undefined) w.u8(SourceKind.none);
   else topicSource.write(w.u8(source.isWithoutQueues ? SourceKind.withoutQueues : SourceKind.whole), source);

@@ -16,7 +16,7 @@ import { RestorePreview } from './preview.ts';
 import { progressHref } from './progress.ts';
 import { readTypedTime, timeFieldProps } from './typed-time.ts';
 
-/** A broker gives each attempt 30 seconds, so this allows about five minutes. */
+/** How often a restore's request is sent. A broker waits 30 seconds for each, so the check of a backup may take five minutes. */
 const MAX_ATTEMPTS = 10;
 
 /** What the dialog starts with. */

@@ -19,7 +19,7 @@ const NEW_LEADER_MS = 3_000;
 /** What one broker knows about the links. */
 export interface LinksView extends Pick<BrokerContext, 'metadata'> {
   readonly mirrors: Pick<MirrorHost, 'led' | 'context'>;
-  /** Returns each link's errors. It has none unless this broker is the active controller. */
+  /** Returns the errors of each link, by its name. Only the active controller knows any. */
   errors(): ReadonlyMap<string, readonly LinkFinding[]> | undefined;
 }
 

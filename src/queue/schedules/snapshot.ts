@@ -29,7 +29,7 @@ const section = struct({
   schedules: array(schedule),
   /** Sorted by partition. */
   plans: array(tickPlan),
-  /** Oldest first. */
+  /** The deleted schedules with their last ticks, in the order of their deletion. */
   deleted: array(struct({ name: string, lastTickMs: varint })),
 });
 
